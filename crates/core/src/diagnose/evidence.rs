@@ -12,8 +12,8 @@ use super::objects::observed::Observed;
 use super::parse::{ErrorFields, Peer};
 use super::scan::line_match::LineMatch;
 use super::scan::line_subject::LineSubject;
+use super::scan::uploads::LinePosition;
 use super::text::log_time::LogTime;
-use super::weigh::chronology::LinePosition;
 use crate::model::cause::Confidence;
 use crate::model::job::Job;
 

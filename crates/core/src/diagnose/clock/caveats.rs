@@ -1,7 +1,7 @@
 //! The unknowns, warnings and assumptions that are shown with the risk clock (the estimate of the
 //! data at risk and the time left to act), so that users can judge its numbers.
 
-use super::facts::ClockFacts;
+use super::facts::{ClockFacts, infer_cron};
 use crate::model::backup::Schedule;
 use crate::model::binlog::ExpiryFrom;
 use crate::model::cron::{Cron, CronHazard, find_hazard};
@@ -104,7 +104,7 @@ pub fn assumptions(facts: &ClockFacts<'_>) -> Vec<String> {
         .backup
         .schedules
         .iter()
-        .filter_map(|schedule| super::infer_cron(facts, schedule))
+        .filter_map(|schedule| infer_cron(facts, schedule))
         .collect();
     let mut assumptions = Vec::new();
     if crons

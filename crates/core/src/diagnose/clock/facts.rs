@@ -10,6 +10,7 @@ use jiff::Timestamp;
 use crate::integrity::CheckedBackups;
 use crate::model::backup::{BackupSpec, Schedule};
 use crate::model::binlog::BinlogExpiry;
+use crate::model::cron::{Cron, Timetable};
 use crate::model::observed::BackupObject;
 
 /// Everything needed to compute a [`RiskClock`](super::RiskClock).
@@ -119,4 +120,10 @@ impl<'a> ClockFacts<'a> {
         names.sort();
         names
     }
+}
+
+/// Returns the expression of a schedule in the time zone of the operator.
+pub(super) fn infer_cron(facts: &ClockFacts<'_>, schedule: &Schedule) -> Option<Cron> {
+    let backups = facts.backups().into_iter().flatten();
+    Timetable::infer(schedule, facts.backup, backups).map(|timetable| timetable.cron)
 }

@@ -27,8 +27,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::integrity::CheckedBackups;
 use crate::model::backup::Schedule;
-use crate::model::cron::{Cron, Timetable};
 use crate::redact::serialize_resolved;
+use facts::infer_cron;
 
 /// How much data is at risk and how much time is left to act. The field names are part of the JSON
 /// output.
@@ -177,7 +177,7 @@ pub fn compute(facts: &ClockFacts<'_>) -> RiskClock {
             .and_then(|newest| restore_points::overdue_binlogs(facts, newest)),
         checked_backups: facts.checked_backups.clone(),
         point_in_time: restore_points::pitr_coverage(facts),
-        version_obstacle: versions::find_checked_obstacle(facts),
+        version_obstacle: restore_points::find_checked_obstacle(facts),
         at_risk_seconds: restore_point.as_ref().map(age_in_seconds),
         restore_point,
         restore_point_on_working_storage,
@@ -225,12 +225,6 @@ fn schedule_clock(
         deletes_data,
         next_pruned_backup: next_pruned_backup(retention_count, &own_backups),
     }
-}
-
-/// Returns the expression of a schedule in the time zone of the operator.
-fn infer_cron(facts: &ClockFacts<'_>, schedule: &Schedule) -> Option<Cron> {
-    let backups = facts.backups().into_iter().flatten();
-    Timetable::infer(schedule, facts.backup, backups).map(|timetable| timetable.cron)
 }
 
 /// Returns the backup that retention deletes after one more successful run. `backups` is sorted

@@ -11,6 +11,7 @@ use super::tests::{
     successful_backup, time,
 };
 use super::*;
+use crate::model::cron::Cron;
 use crate::model::observed::BackupObject;
 
 /// How long after its due time a run may take to create its Backup.

@@ -8,7 +8,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::facts::ClockFacts;
-use crate::integrity::Restorability;
+use crate::integrity::{BinlogCheck, Restorability};
 use crate::model::observed::{BackupObject, BackupState};
 
 /// A backup that succeeded.
@@ -315,4 +315,13 @@ fn succeeded_backups<'a>(
         backup.state == BackupState::Succeeded && backup.meta.deletion_requested_at.is_none()
     });
     usable.filter_map(|backup| Some((backup.ended_at()?, backup)))
+}
+
+/// Describes the versions that prevent a replay, if a check of the backups has found any.
+pub(super) fn find_checked_obstacle(facts: &ClockFacts<'_>) -> Option<String> {
+    facts
+        .checked_backups
+        .iter()
+        .find_map(|(_, result)| result.binlogs_needing_upgrade())
+        .map(BinlogCheck::describe)
 }

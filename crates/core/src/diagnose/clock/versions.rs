@@ -1,7 +1,7 @@
 //! Keeps the clock from counting binlogs that the cluster's versions do not replay.
 
 use super::{ClockFacts, LiveBackupState, RiskClock, compute};
-use crate::integrity::{BinlogCheck, RestoreVersions};
+use crate::integrity::RestoreVersions;
 
 /// Like [`compute`], but ignores the operator's `latestRestorableTime` unless a restore is known to
 /// replay binlogs. The operator reports that time in either case.
@@ -28,12 +28,4 @@ pub fn compute_for_versions(facts: &ClockFacts<'_>, versions: RestoreVersions) -
         clock.version_obstacle = Some(format!("the binlogs {restriction}"));
     }
     clock
-}
-
-pub(super) fn find_checked_obstacle(facts: &ClockFacts<'_>) -> Option<String> {
-    facts
-        .checked_backups
-        .iter()
-        .find_map(|(_, result)| result.binlogs_needing_upgrade())
-        .map(BinlogCheck::describe)
 }

@@ -1,12 +1,12 @@
 //! The context that Kubernetes objects add to a diagnosis: where and since when backups fail, which
 //! backups are about to be deleted, and which components can be ruled out.
 
-use jiff::{SignedDuration, Timestamp};
+use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::obstacle::find_obstacles;
-use super::waiting::check_deletions;
+use super::waiting::{DELETION_GRACE, check_deletions};
 use crate::diagnose::objects::history::{LocationHistory, all_locations, is_collector_failing};
 use crate::diagnose::objects::observed::{FailedRead, Observed};
 use crate::diagnose::weigh::suspect::Suspect;
@@ -14,9 +14,6 @@ use crate::diagnose::weigh::unused_storages::retired_locations;
 use crate::model::cause::{Cause, Side};
 use crate::model::finding::Finding;
 use crate::model::observed::{BackupObject, BackupState, ClusterState};
-
-/// How long deleting a Backup may take on a healthy storage.
-pub(super) const DELETION_GRACE: SignedDuration = SignedDuration::from_mins(2);
 
 /// The state of one cluster's backups at the diagnosed location (storage endpoint).
 #[derive(Debug, Clone, PartialEq)]

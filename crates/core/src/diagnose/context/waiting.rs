@@ -5,7 +5,6 @@
 
 use jiff::{SignedDuration, Timestamp};
 
-use super::failure_context::DELETION_GRACE;
 use crate::diagnose::objects::history::{
     is_collector_failing, is_failed_or_stuck, lacks_collector,
 };
@@ -15,6 +14,9 @@ use crate::model::cause::{Cause, Remedy};
 use crate::model::finding::{Finding, ids};
 use crate::model::observed::{BackupObject, BackupState, JobState};
 use crate::redact::Resolved;
+
+/// How long deleting a Backup may take on a healthy storage.
+pub(super) const DELETION_GRACE: SignedDuration = SignedDuration::from_mins(2);
 
 /// The number of Backups that the operator deletes at once (docs/internals/operator.md 12.13).
 const DELETION_WORKERS: usize = 10;

@@ -7,7 +7,7 @@ use std::sync::LazyLock;
 
 use regex::Regex;
 
-use super::is_object_name;
+use super::inspection::is_object_name;
 use crate::diagnose::text::line_text::regex;
 
 /// k9s marks the sorted column with an arrow.

@@ -144,9 +144,13 @@ pub(crate) fn is_failed_storage_ambiguous(logs: &[Log], failed_storage: Option<&
     failed_storage.is_none() && probe_count > 1 && logs.iter().any(is_user_log_with_errors)
 }
 
+/// Returns whether `log` comes from the user, and not from a probe or a cluster.
+pub(crate) fn is_user_supplied(log: &Log) -> bool {
+    log.context.source == LogOrigin::Supplied && !is_probe(&log.name)
+}
+
 fn is_user_log_with_errors(log: &Log) -> bool {
-    let is_user_supplied = log.context.source == LogOrigin::Supplied && !is_probe(&log.name);
-    is_user_supplied && log.sightings.iter().any(MatchedLines::is_relevant_error)
+    is_user_supplied(log) && log.sightings.iter().any(MatchedLines::is_relevant_error)
 }
 
 /// Returns the matching lines of the user-supplied logs that show errors, each with the endpoint

@@ -3,6 +3,7 @@
 mod jobs;
 mod last_lines;
 pub(super) mod line_match;
+mod line_order;
 pub(super) mod line_subject;
 pub(super) mod scanner;
 mod successes;

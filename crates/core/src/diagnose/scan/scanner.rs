@@ -11,7 +11,7 @@ use memchr::{memchr, memchr_iter, memrchr, memrchr_iter};
 use super::last_lines::redact_last_lines;
 use super::line_match::{CacheKey, LineMatch, MatchCache};
 use super::triggers::{Triggers, UPLOAD_END, find_trigger, find_upload, has_known_phrase};
-use super::uploads::Uploads;
+use super::uploads::{LinePosition, Uploads};
 use crate::diagnose::classify::find_by_id;
 use crate::diagnose::evidence::{Log, LogContext, LogOrigin};
 use crate::diagnose::kubectl::{self, ObjectStatus, Reading};
@@ -20,7 +20,6 @@ use crate::diagnose::text::line_decoder::{
 };
 use crate::diagnose::text::log_metadata::pod_prefix;
 use crate::diagnose::text::log_time::LogTime;
-use crate::diagnose::weigh::chronology::LinePosition;
 use crate::redact::line::{MultilineRedactor, decode_log_line, redact_line};
 
 /// Parsing is slow, so after this many candidates without a known phrase, such lines are skipped

@@ -3,6 +3,8 @@
 //! A log can have millions of such lines, so only the first and the last are kept. Both are needed,
 //! because some logs start with their newest line.
 
+use crate::diagnose::text::log_time::LogTime;
+
 /// The kind of object that was uploaded.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum UploadKind {
@@ -22,6 +24,18 @@ pub(crate) struct Uploads<T> {
 pub(crate) struct FirstAndLast<T> {
     pub(crate) first: T,
     pub(crate) last: T,
+}
+
+/// The position of a line in a log.
+#[derive(Debug, Clone)]
+pub(crate) struct LinePosition {
+    pub(crate) number: u64,
+    /// The line's timestamp, if it has one.
+    pub(crate) at: Option<LogTime>,
+    /// The pod that wrote the line, if the log combines several pods.
+    pub(crate) writer_pod: Option<String>,
+    /// Whether the line reports the end of a whole upload.
+    pub(crate) ends_upload: bool,
 }
 
 impl<T> Uploads<T> {

@@ -10,93 +10,11 @@ use jiff::{SignedDuration, Timestamp};
 use super::meaning::interpret;
 use super::outcome::ends_in_success;
 use crate::diagnose::classify::signature::LineMeaning;
-use crate::diagnose::evidence::{DatedLog, Log, LogOrigin};
-use crate::diagnose::probe::results::is_probe;
+use crate::diagnose::evidence::{DatedLog, Log};
+use crate::diagnose::probe::results::is_user_supplied;
 use crate::diagnose::scan::line_subject::StorageHosts;
-use crate::diagnose::scan::uploads::{FirstAndLast, Uploads};
 use crate::diagnose::text::log_time::LogTime;
 use crate::model::cause::Confidence;
-
-/// How much later an error must be to supersede another. Retries of one backup can log both within
-/// this time.
-pub(super) const SUPERSEDE_AFTER: SignedDuration = SignedDuration::from_hours(1);
-
-/// The position of a line in a log.
-#[derive(Debug, Clone)]
-pub(crate) struct LinePosition {
-    pub(crate) number: u64,
-    /// The line's timestamp, if it has one.
-    pub(crate) at: Option<LogTime>,
-    /// The pod that wrote the line, if the log combines several pods.
-    pub(crate) writer_pod: Option<String>,
-    /// Whether the line reports the end of a whole upload.
-    pub(crate) ends_upload: bool,
-}
-
-impl Log {
-    /// Records the latest uploads. If the log starts with its newest line, reverses all line
-    /// positions, so that a higher position always means later.
-    pub(crate) fn order_by_time(&mut self, uploads: Uploads<LinePosition>) {
-        let is_newest_first = self.is_newest_first(&uploads);
-        let line_count = self.line_count;
-        let reverse = |number: u64| line_count + 1 - number;
-
-        let latest = |FirstAndLast { first, last }: FirstAndLast<LinePosition>| {
-            if is_newest_first {
-                LinePosition {
-                    number: reverse(first.number),
-                    ..first
-                }
-            } else {
-                last
-            }
-        };
-        self.last_chunk_line = uploads.chunks.map(latest);
-        self.last_binlog_line = uploads.binlogs.map(latest);
-        self.last_chunk_upload = self.last_chunk_line.as_ref().map(|line| line.number);
-        self.last_binlog_upload = self.last_binlog_line.as_ref().map(|line| line.number);
-
-        if is_newest_first {
-            for matched in &mut self.sightings {
-                (matched.first_position, matched.last_position) = (
-                    reverse(matched.last_position),
-                    reverse(matched.first_position),
-                );
-                matched.latest_line = matched.sample_lines[0].clone();
-                std::mem::swap(&mut matched.first_time, &mut matched.last_time);
-            }
-        }
-    }
-
-    /// Returns whether the timestamps go backwards more often than forwards.
-    fn is_newest_first(&self, uploads: &Uploads<LinePosition>) -> bool {
-        let mut lines = Vec::new();
-        for matched in &self.sightings {
-            lines.extend([
-                (matched.first_position, matched.first_time),
-                (matched.last_position, matched.last_time),
-            ]);
-        }
-
-        for FirstAndLast { first, last } in uploads.binlogs.iter().chain(&uploads.chunks) {
-            lines.extend([(first.number, first.at), (last.number, last.at)]);
-        }
-
-        lines.sort_by_key(|(number, _)| *number);
-
-        let times: Vec<LogTime> = lines.into_iter().filter_map(|(_, time)| time).collect();
-        // A time without a zone cannot be compared with one that has a zone.
-        let comparable = times
-            .windows(2)
-            .filter(|pair| pair[0].is_zoned == pair[1].is_zoned);
-        let backwards = comparable
-            .clone()
-            .filter(|pair| pair[0].at > pair[1].at)
-            .count();
-        let forwards = comparable.filter(|pair| pair[0].at < pair[1].at).count();
-        backwards > forwards
-    }
-}
 
 /// Marks the logs that a later Backup or a later successful log supersedes. Returns the logs and
 /// notes for the user.
@@ -209,10 +127,6 @@ fn ends_before(log: &Log, time: LogTime) -> bool {
         && last
             .and_then(|last| last.last_time)
             .is_some_and(|last| time.is_after(last, SignedDuration::ZERO))
-}
-
-pub(super) fn is_user_supplied(log: &Log) -> bool {
-    log.context.source == LogOrigin::Supplied && !is_probe(&log.name)
 }
 
 /// Returns the suffix for a note that relies on `time`. Empty if the time has a zone.

@@ -6,7 +6,7 @@
 //! Lines that match one known message (signature) are interpreted as a group. All groups that
 //! show the same cause make a suspect.
 
-use super::chronology::{is_user_supplied, mark_outdated};
+use super::chronology::mark_outdated;
 use super::doubt::find_doubt;
 use super::meaning::{Meaning, Resolution, interpret, is_explained_closing_line, resolution};
 use super::outcome::{
@@ -16,6 +16,7 @@ use super::peer::relevance;
 use super::ranking::{ClassifiedMatch, MatchesByCause, Ranking};
 use super::suspect::Suspect;
 use crate::diagnose::evidence::{DatedLog, Log, LogOrigin, MatchedLines};
+use crate::diagnose::probe::results::is_user_supplied;
 use crate::diagnose::remedy::advice::Check;
 use crate::diagnose::scan::line_subject::{MINIO_DEPENDENCY, Relevance, StorageHosts};
 use crate::model::cause::Confidence;

@@ -10,7 +10,6 @@ use std::sync::LazyLock;
 use jiff::SignedDuration;
 use regex::Regex;
 
-use super::chronology::SUPERSEDE_AFTER;
 use super::peer::{max_confidence_in_peer, relevance};
 use super::server_log::is_from_server;
 use crate::diagnose::classify::signature::{LineMeaning, Specificity};
@@ -47,6 +46,10 @@ const MISSING_BACKUP_SIGNATURE: &str = "backup-not-found";
 const MIN_REPETITIONS: u64 = 3;
 /// The maximum number of lines between a command and its error.
 const MAX_COMMAND_DISTANCE: u64 = 4;
+
+/// How much later an error must be to supersede another. Retries of one backup can log both within
+/// this time.
+pub(super) const SUPERSEDE_AFTER: SignedDuration = SignedDuration::from_hours(1);
 
 /// The interpretation of a group of matched lines.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

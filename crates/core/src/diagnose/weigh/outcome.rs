@@ -6,14 +6,15 @@
 
 use std::cmp::Reverse;
 
-use super::chronology::is_user_supplied;
 use super::meaning::{Resolution, collector_fails, has_earlier_upload, resolution};
 use super::suspect::{Citation, MAX_CITATIONS, Suspect};
 use crate::diagnose::classify::signature::{LineMeaning, Signature, Specificity};
 use crate::diagnose::classify::{BACKUP_ENDED, BACKUP_STARTED};
 use crate::diagnose::evidence::{Log, LogOrigin, MatchedLines};
 use crate::diagnose::parse::detect_job;
-use crate::diagnose::probe::results::{includes_write, is_probe, is_unused_storage_probe};
+use crate::diagnose::probe::results::{
+    includes_write, is_probe, is_unused_storage_probe, is_user_supplied,
+};
 use crate::diagnose::remedy::advice::{Advice, Check};
 use crate::model::cause::{Cause, Confidence};
 use crate::model::job::Job;

@@ -8,9 +8,9 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use super::chronology::{SUPERSEDE_AFTER, time_zone_caveat};
+use super::chronology::time_zone_caveat;
 use super::doubt::Doubt;
-use super::meaning::{Meaning, has_earlier_upload, is_from_outside};
+use super::meaning::{Meaning, SUPERSEDE_AFTER, has_earlier_upload, is_from_outside};
 use super::peer::conclude_peer;
 use super::server_log::is_from_server;
 use super::suspect::{Citation, MAX_CITATIONS, Suspect};

@@ -4,8 +4,9 @@
 use anyhow::Context as _;
 use serde_json::{Map, Value, json};
 
+use super::BuildSettings;
 use super::edit::Edit;
-use super::{BuildSettings, Setting};
+use super::settings::Setting;
 use crate::discovery::documents::merge_values;
 use crate::discovery::read_build_input;
 use crate::kustomize::encoding;

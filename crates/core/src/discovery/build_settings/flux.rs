@@ -3,8 +3,9 @@
 
 use serde_json::{Map, Value, json};
 
+use super::BuildSettings;
 use super::edit::Edit;
-use super::{BuildSettings, Setting, ends_with};
+use super::settings::Setting;
 use crate::model::json_fields::{indexed_entries, non_empty};
 use crate::model::path::RepoPath;
 
@@ -114,4 +115,11 @@ fn find_folder(spec: &Value, root: &RepoPath) -> RepoPath {
     candidates
         .find(|folder| !path.as_str().is_empty() && ends_with(folder, &path))
         .unwrap_or_else(|| root.clone())
+}
+
+/// Returns whether the last components of `folder` are `path`. An artifact can hold a subfolder of
+/// the repository, so the path of an owner need not start at the top.
+fn ends_with(folder: &RepoPath, path: &RepoPath) -> bool {
+    let prefix = folder.as_str().strip_suffix(path.as_str());
+    prefix.is_some_and(|prefix| prefix.is_empty() || prefix.ends_with('/'))
 }

@@ -7,7 +7,8 @@
 use serde_json::{Map, Value, json};
 
 use super::edit::Edit;
-use super::{BuildSettings, PreparedBuild, Setting};
+use super::settings::Setting;
+use super::{BuildSettings, PreparedBuild};
 use crate::discovery::kustomization::{DEFAULT_FILE_NAME, Kustomization, find_in_folder};
 use crate::discovery::manifest_file::extension;
 use crate::discovery::source_ignore::is_ignored_by_default;
