@@ -18,7 +18,7 @@ use super::fixtures::{
     METHODS, applied, changed_root, default_options, fields_v1, has_differences, kustomization,
     live_state, owner, run_preview,
 };
-use super::object::prediction;
+use super::object::{prediction, update};
 use super::{
     ApplyMethod, ObjectAction, PreviewOptions, RootController, RootPreview, SecretReading, diff,
     preview, schema,
@@ -97,7 +97,7 @@ fn predict_apply(controller: &RootController, manifest: &Value, live: &Value) ->
         controller,
     };
 
-    prediction::predict(&input).value
+    update::predict(&input).value
 }
 
 /// Updates `managedFields` and the last-applied annotation as a real apply would. Flux also

@@ -17,10 +17,10 @@ use crate::preview::ApplyMethod;
 use crate::preview::api_server::client_side_apply::three_way_merge;
 use crate::preview::api_server::managed_fields::{Endpoint, FieldManager, field_managers};
 use crate::preview::api_server::server_side_apply::FieldOwnership;
-use crate::preview::controller::ignore_rules::{FilteredManifest, apply_ignore_rules};
 use crate::preview::diff::field_path::FieldPath;
 use crate::preview::diff::normalize::{LAST_APPLIED, annotation, last_applied};
 use crate::preview::identity::is_built_in;
+use crate::preview::object::ignored_fields::{FilteredManifest, apply_ignore_rules};
 use crate::preview::object::prediction::{
     ApplyInput, Prediction, predict_without_managers, simulate_server_side_apply,
 };

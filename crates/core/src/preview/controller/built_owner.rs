@@ -8,52 +8,10 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 
 use super::RootController;
-use super::desired::set_metadata;
-use super::settings::{UnmodelledSetting, string_map};
+use super::post_build::PostBuild;
+use super::settings::UnmodelledSetting;
 use crate::discovery::build_settings::{FLUX_BUILD_FIELDS, is_evaluated_argo_option};
-use crate::model::flux::FluxObject;
 use crate::model::substitution::Substitution;
-
-/// What Flux does to objects after the build, according to one commit.
-#[derive(Debug, Clone, Default, PartialEq)]
-pub(crate) struct PostBuild {
-    substitution: Option<Substitution>,
-    /// The entries of `substituteFrom` whose variables are in `substitution`.
-    inlined_sources: Vec<String>,
-    labels: BTreeMap<String, String>,
-    annotations: BTreeMap<String, String>,
-}
-
-impl PostBuild {
-    fn read(owner: &Value) -> Self {
-        Self {
-            substitution: FluxObject(owner).substitution(),
-            inlined_sources: FluxObject(owner).inlined_sources(),
-            labels: string_map(owner.pointer("/spec/commonMetadata/labels")),
-            annotations: string_map(owner.pointer("/spec/commonMetadata/annotations")),
-        }
-    }
-
-    /// Returns `manifest` with the variables that Git defines, and with the common metadata.
-    pub(crate) fn apply(&self, manifest: &Value) -> Value {
-        let mut value = manifest.clone();
-        if let Some(substitution) = &self.substitution {
-            // A known variable can change beside one from a Secret.
-            for field in substitution.apply(&mut value) {
-                if let Some(Value::String(text)) = value.pointer_mut(&field.pointer) {
-                    *text = substitution.apply_known(text);
-                }
-            }
-        }
-
-        for (section, entries) in [("labels", &self.labels), ("annotations", &self.annotations)] {
-            for (key, text) in entries {
-                set_metadata(&mut value, section, key, text);
-            }
-        }
-        value
-    }
-}
 
 impl RootController {
     /// Records that the objects of the base and the head were built with the settings of these
@@ -99,11 +57,6 @@ impl RootController {
         self.in_git = new;
         self.previous = Some(Box::new(previous));
         self
-    }
-
-    /// Returns the controller as it has applied the base.
-    pub(crate) fn before_merge(&self) -> &Self {
-        self.previous.as_deref().unwrap_or(self)
     }
 
     /// Adds the variables that Git has for the live owner's `substituteFrom`.

@@ -11,7 +11,7 @@ use crate::model::object::ObjectId;
 use crate::preview::api_server::builtin;
 use crate::preview::argocd::tracking::{INSTALLATION_ID, TRACKING_ID, names_application};
 use crate::preview::diff::field_path::FieldPath;
-use crate::preview::diff::normalize::{annotation, fold_string_data, label};
+use crate::preview::diff::normalize::{annotation, fold_string_data, label, set_metadata};
 use crate::preview::{ApplyMethod, UnsureField};
 
 /// An object as the controller sends it.
@@ -197,12 +197,5 @@ fn prepare_for_argo(
 
     if let Some(key) = &tracking.label_key {
         set_metadata(value, "labels", key, name);
-    }
-}
-
-/// Sets a key in `section`, which is `labels` or `annotations`.
-pub(super) fn set_metadata(value: &mut Value, section: &str, key: &str, text: &str) {
-    if value["metadata"][section].is_object() || value["metadata"][section].is_null() {
-        value["metadata"][section][key] = text.into();
     }
 }

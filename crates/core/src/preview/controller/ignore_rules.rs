@@ -6,20 +6,17 @@ use serde_json::Value;
 
 use super::selector::{SelectorMatch, TargetSelector};
 use super::settings::UnmodelledSetting;
-use crate::model::finding::{Finding, ids};
 use crate::model::json_fields::{items, string_list};
 use crate::model::object::ObjectId;
 use crate::model::yaml::parse_documents;
-use crate::preview::api_server::managed_fields::field_managers;
 use crate::preview::diff::field_path::FieldPath;
-use crate::preview::object::prediction::ApplyInput;
 
 /// One rule: the objects that it selects, and the fields to ignore in them.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct IgnoreRule {
     /// The location of the rule, such as `spec.ignoreDifferences[0]`.
     pub(crate) location: String,
-    target: TargetSelector,
+    pub(crate) target: TargetSelector,
     pub(crate) paths: Vec<FieldPath>,
     /// Field managers whose fields are all ignored.
     pub(crate) managers: Vec<String>,
@@ -134,76 +131,6 @@ pub(crate) fn global_ignore_rules(config_map: Option<&Value>) -> Vec<IgnoreRule>
     };
 
     data.filter_map(parse_rule).collect()
-}
-
-/// A manifest after the ignore rules were applied.
-pub(crate) struct FilteredManifest {
-    pub(crate) sent: Value,
-    /// Names the last ignored field and its rule.
-    pub(crate) skip_reason: Option<String>,
-    /// Warnings about rules that could not be evaluated.
-    pub(crate) findings: Vec<Finding>,
-}
-
-/// Replaces the ignored fields of the manifest with their live values, so that the apply does not
-/// change them.
-pub(crate) fn apply_ignore_rules(input: &ApplyInput<'_>) -> FilteredManifest {
-    let mut sent = input.sent.clone();
-    let mut skip_reason = None;
-    let mut findings = Vec::new();
-    let is_flux = input.controller.method.is_flux();
-    let argo = &input.controller.argo;
-    let live_managers = field_managers(input.live).unwrap_or_default();
-    let rules = if is_flux {
-        &input.controller.flux.ignore_rules
-    } else {
-        &argo.ignore_rules
-    };
-
-    for rule in rules.iter().filter(|rule| rule.may_apply_to(input.id)) {
-        if rule.has_expressions {
-            let message = format!(
-                "leeward does not evaluate `{}.jqPathExpressions`",
-                rule.location
-            );
-            findings.push(Finding::warn(ids::NOT_MODELLED, message));
-        }
-
-        // Argo CD overwrites ignored fields unless `RespectIgnoreDifferences=true` is set.
-        if !is_flux && !argo.keeps_ignored_fields_on_sync() {
-            continue;
-        }
-
-        let fields_of_ignored_managers = live_managers
-            .iter()
-            .filter(|manager| rule.managers.contains(&manager.name))
-            .flat_map(|manager| manager.fields.leaves(&FieldPath::default()));
-        for path in rule.paths.iter().cloned().chain(fields_of_ignored_managers) {
-            match path.get(input.live) {
-                Some(value) => path.set(&mut sent, value.clone()),
-                None => path.remove(&mut sent),
-            }
-            skip_reason = Some(format!(
-                "`{}` leaves `{}` alone",
-                rule.location,
-                path.dotted()
-            ));
-        }
-
-        if is_flux && rule.target.matches(input.id) == SelectorMatch::Unsure {
-            let message = format!(
-                "whether `{}` applies to this object is not known: assuming that it does",
-                rule.location
-            );
-            findings.push(Finding::warn(ids::NOT_MODELLED, message));
-        }
-    }
-
-    FilteredManifest {
-        sent,
-        skip_reason,
-        findings,
-    }
 }
 
 #[cfg(test)]

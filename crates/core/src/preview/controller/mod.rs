@@ -10,6 +10,7 @@ pub(super) mod desired;
 pub(super) mod ignore_rules;
 pub(super) mod namespaces;
 pub(super) mod owner;
+mod post_build;
 pub(super) mod prune;
 pub(super) mod related;
 pub(super) mod selector;
@@ -22,8 +23,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
-use self::built_owner::PostBuild;
 use self::owner::{ResolvedOwner, find_live_object, is_same_owner};
+use self::post_build::PostBuild;
 use self::settings::Pruning;
 use self::target::DeployTarget;
 use crate::model::argo::ARGO_GROUP;
@@ -74,6 +75,11 @@ impl RootController {
     pub fn with_git_owners(mut self, before: Option<&Value>, after: Option<&Value>) -> Self {
         self.target.set_folders(before, after);
         self
+    }
+
+    /// Returns the controller as it has applied the base.
+    pub(crate) fn before_merge(&self) -> &Self {
+        self.previous.as_deref().unwrap_or(self)
     }
 
     /// Returns the owner for a message, or a general phrase if it is unknown.

@@ -7,9 +7,9 @@ use serde_json::Value;
 
 use super::field_path::{FieldPath, is_within, pointers_overlap};
 use super::normalize::normalized;
+use super::subset::{find_item, is_subset};
 use crate::model::finding::{Finding, ids};
 use crate::preview::api_server::builtin;
-use crate::preview::api_server::managed_fields::item_key;
 use crate::preview::object::prediction::ApplyInput;
 use crate::preview::origins::Origins;
 use crate::preview::redaction::PreviewRedactor;
@@ -190,26 +190,6 @@ fn any_part_remains(before: &Value, actual: &Value) -> bool {
     }
 }
 
-/// Returns whether `actual` contains all of `expected`. Maps and non-atomic lists may have
-/// additional entries.
-pub(crate) fn is_subset(expected: &Value, actual: &Value, node: &SchemaNode) -> bool {
-    match (expected, actual) {
-        (Value::Object(expected), Value::Object(fields)) => expected.iter().all(|(key, value)| {
-            value.is_null()
-                || fields
-                    .get(key)
-                    .is_some_and(|actual| is_subset(value, actual, node.child_or_any(key)))
-        }),
-        (Value::Array(expected), Value::Array(_)) if node.server_merge != ListMerge::Atomic => {
-            expected.iter().all(|item| {
-                find_item(actual, item, node)
-                    .is_some_and(|actual| is_subset(item, actual, node.item_or_any()))
-            })
-        }
-        _ => node.are_equivalent(expected, actual),
-    }
-}
-
 /// Returns the items of a non-atomic list that are in `before` but not in `expected`.
 fn removed_items(before: &Value, expected: &Value, node: &SchemaNode) -> Vec<Value> {
     if node.server_merge == ListMerge::Atomic {
@@ -226,14 +206,6 @@ fn removed_items(before: &Value, expected: &Value, node: &SchemaNode) -> Vec<Val
 
 fn contains_item(list: &Value, item: &Value, node: &SchemaNode) -> bool {
     find_item(list, item, node).is_some()
-}
-
-/// Finds the item of a non-atomic list that has the same merge key as `item`.
-fn find_item<'a>(list: &'a Value, item: &Value, node: &SchemaNode) -> Option<&'a Value> {
-    let step = item_key(item, &node.server_merge)?;
-    list.as_array()?
-        .iter()
-        .find(|other| item_key(other, &node.server_merge).as_ref() == Some(&step))
 }
 
 /// Returns whether a change affects only tracking labels or annotations.

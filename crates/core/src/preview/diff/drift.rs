@@ -6,9 +6,9 @@
 
 use serde_json::Value;
 
-use super::crosscheck::is_subset;
 use super::field_path::FieldPath;
 use super::normalize::{last_applied, normalized};
+use super::subset::is_subset;
 use super::{change_at, differences};
 use crate::model::object::ObjectId;
 use crate::preview::api_server::builtin;

@@ -6,6 +6,7 @@ pub(super) mod crosscheck;
 pub(super) mod drift;
 pub(super) mod field_path;
 pub(super) mod normalize;
+mod subset;
 
 use serde_json::{Value, json};
 

@@ -1,4 +1,4 @@
-//! Normalizes objects before they are compared, and reads their labels and annotations.
+//! Normalizes objects before they are compared, and reads and sets their labels and annotations.
 
 use serde_json::Value;
 
@@ -82,4 +82,11 @@ pub(crate) fn annotation<'a>(value: &'a Value, name: &str) -> Option<&'a str> {
         .get("annotations")?
         .get(name)?
         .as_str()
+}
+
+/// Sets a key in `section`, which is `labels` or `annotations`.
+pub(crate) fn set_metadata(value: &mut Value, section: &str, key: &str, text: &str) {
+    if value["metadata"][section].is_object() || value["metadata"][section].is_null() {
+        value["metadata"][section][key] = text.into();
+    }
 }

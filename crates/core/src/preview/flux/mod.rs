@@ -15,10 +15,10 @@ use crate::model::flux::FLUX_GROUP;
 use crate::preview::ApplyMethod;
 use crate::preview::api_server::managed_fields::{Endpoint, FieldManager, field_managers};
 use crate::preview::api_server::server_side_apply::FieldOwnership;
-use crate::preview::controller::ignore_rules::{FilteredManifest, apply_ignore_rules};
 use crate::preview::diff::field_path::is_within;
 use crate::preview::diff::normalize::{LAST_APPLIED, annotation, label, normalized};
 use crate::preview::diff::stored_differences;
+use crate::preview::object::ignored_fields::{FilteredManifest, apply_ignore_rules};
 use crate::preview::object::prediction::{
     ApplyInput, Prediction, predict_without_managers, simulate_server_side_apply,
 };

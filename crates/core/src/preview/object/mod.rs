@@ -7,6 +7,7 @@
 //! head commit), *drift* (base commit to live object) and *effective* (what the apply changes).
 
 pub(super) mod create;
+pub(super) mod ignored_fields;
 pub(super) mod moved;
 pub(super) mod prediction;
 pub(super) mod update;

@@ -13,7 +13,7 @@ use crate::preview::diff::differences;
 use crate::preview::diff::normalize::normalized;
 use crate::preview::identity::is_built_in;
 use crate::preview::schema::KindSchema;
-use crate::preview::{FieldChange, UnsureField, argocd, flux};
+use crate::preview::{FieldChange, UnsureField};
 
 /// An object that exists both in the cluster and in Git, with everything needed to predict its
 /// apply.
@@ -76,15 +76,6 @@ impl Prediction {
             null_fields,
             ..Self::default()
         }
-    }
-}
-
-/// Predicts the object after its controller has applied it.
-pub(crate) fn predict(input: &ApplyInput<'_>) -> Prediction {
-    if input.controller.method.is_flux() {
-        flux::predict(input)
-    } else {
-        argocd::predict(input)
     }
 }
 

@@ -6,7 +6,7 @@
 
 use serde_json::Value;
 
-use super::prediction::{ApplyInput, Prediction, predict};
+use super::prediction::{ApplyInput, Prediction};
 use crate::model::finding::{Finding, ids};
 use crate::model::live::{ErrorReason, RequestError};
 use crate::preview::api_server::refusal::{ApplyRefusal, RefusalCauses};
@@ -20,7 +20,7 @@ use crate::preview::diff::stored_differences;
 use crate::preview::identity::is_built_in;
 use crate::preview::origins::Origins;
 use crate::preview::schema::KindSchema;
-use crate::preview::{ApplyMethod, Basis, FieldChange, ObjectAction, ObjectPreview};
+use crate::preview::{ApplyMethod, Basis, FieldChange, ObjectAction, ObjectPreview, argocd, flux};
 use crate::suggestion::{Flag, Hint};
 
 /// Fills in `preview` for an existing object that the controller applies.
@@ -256,5 +256,14 @@ fn mark_unsure(
     if preview.effective_changes.is_empty() && !unsure.is_empty() {
         preview.error.get_or_insert(error);
         preview.basis = Basis::NoPrediction;
+    }
+}
+
+/// Predicts the object after its controller has applied it.
+pub(crate) fn predict(input: &ApplyInput<'_>) -> Prediction {
+    if input.controller.method.is_flux() {
+        flux::predict(input)
+    } else {
+        argocd::predict(input)
     }
 }

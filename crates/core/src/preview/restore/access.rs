@@ -5,18 +5,13 @@
 
 use serde_json::Value;
 
+use super::PendingRestore;
 use super::decryption::effective_options;
 use super::pending::backup_spec;
-use super::{PendingRestore, Review};
+use super::review::Review;
 use crate::model::backup::Storage;
 use crate::model::container_options::variables;
 use crate::model::live::LiveData;
-
-/// The result of connecting to a storage with the TLS settings of a Job.
-pub struct TlsProbe {
-    pub storage: Storage,
-    pub is_trusted: bool,
-}
 
 /// A storage that a Job reads with stricter TLS settings than the storage's own.
 struct TlsMismatch {

@@ -1,24 +1,14 @@
 //! Finds, from manifests alone, a Restore that takes its backup from one cluster and its binlogs
 //! from another.
 
-use super::Review;
+use super::known_cluster::KnownCluster;
 use super::pending::backup_spec;
+use super::review::Review;
 use crate::integrity::cluster_in_name;
-use crate::model::backup::{BackupSpec, Storage};
+use crate::model::backup::Storage;
 use crate::model::backup_destination::BackupDestination;
 use crate::model::finding::ids;
 use crate::model::location::canonical_endpoint;
-
-/// A cluster that may have written the backup or the binlogs of a Restore.
-#[derive(Clone)]
-pub struct KnownCluster {
-    pub name: String,
-    /// Tells it from a cluster of the same name in another root.
-    pub display_name: String,
-    /// Whether it shares the site and the namespace of the Restore.
-    pub is_neighbour: bool,
-    pub backup: BackupSpec,
-}
 
 /// The cluster that made a backup.
 struct BackupOrigin<'a> {
@@ -27,22 +17,6 @@ struct BackupOrigin<'a> {
     candidates: Vec<&'a KnownCluster>,
     /// Whether only the name of the Backup suggests it.
     is_assumed: bool,
-}
-
-impl KnownCluster {
-    fn binlog_storage(&self) -> Option<&Storage> {
-        self.backup.storages.get(self.backup.active_pitr_storage()?)
-    }
-
-    fn has_storage_for(&self, destination: &BackupDestination, endpoint: Option<&str>) -> bool {
-        let (folder, _) = destination.path.rsplit_once('/').unwrap_or_default();
-        let location = (destination.bucket.clone(), folder.to_owned());
-        let mut storages = self.backup.storages.values();
-        storages.any(|storage| {
-            storage.bucket_and_prefix() == location
-                && endpoint.is_none_or(|endpoint| storage.endpoint() == endpoint)
-        })
-    }
 }
 
 impl<'a> Review<'a> {

@@ -2,8 +2,8 @@
 
 use serde_json::Value;
 
-use super::Review;
 use super::pending::{backup_spec, read_result};
+use super::review::Review;
 use crate::compatibility::Setup;
 use crate::model::finding::ids;
 use crate::model::live::ReadResult;

@@ -5,8 +5,8 @@
 
 use serde_json::Value;
 
-use super::Review;
 use super::pending::read_result;
+use super::review::Review;
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::container_options::{
     Encryption, XBSTREAM, XTRABACKUP, referenced_variable, variables,

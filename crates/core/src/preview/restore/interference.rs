@@ -4,8 +4,8 @@
 
 use serde_json::Value;
 
-use super::Review;
 use super::pending::read_result;
+use super::review::Review;
 use crate::model::deployer::Deployer;
 use crate::model::finding::ids;
 use crate::model::flux::FluxObject;

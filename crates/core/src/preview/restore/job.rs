@@ -2,8 +2,8 @@
 
 use serde_json::Value;
 
-use super::Review;
 use super::pending::backup_spec;
+use super::review::Review;
 use crate::compatibility::known_bugs;
 
 impl Review<'_> {

@@ -5,7 +5,7 @@
 
 use serde_json::Value;
 
-use super::Review;
+use super::review::Review;
 use crate::model::keyring::Keyring;
 
 impl Review<'_> {

@@ -6,7 +6,7 @@ use std::sync::{Arc, LazyLock};
 use serde_json::Value;
 
 use super::DeclaredCluster;
-use super::binlog_owner::KnownCluster;
+use super::known_cluster::KnownCluster;
 use crate::integrity::RestoreVersions;
 use crate::model::backup::BackupSpec;
 use crate::model::deployer::Deployer;

@@ -5,8 +5,9 @@ use jiff::civil::DateTime;
 use jiff::tz::Offset;
 use serde_json::json;
 
+use super::PendingRestore;
 use super::pending::backup_spec;
-use super::{PendingRestore, Review};
+use super::review::Review;
 use crate::compatibility::known_bugs;
 use crate::integrity::{BinlogCheck, Continuity, GtidSet, Replay, backup_start_time};
 use crate::model::backup::Storage;

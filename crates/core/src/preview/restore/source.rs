@@ -4,8 +4,9 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 
+use super::PendingRestore;
 use super::pending::{backup_spec, read_result};
-use super::{PendingRestore, Review};
+use super::review::Review;
 use crate::compatibility::Series;
 use crate::integrity::Completeness;
 use crate::model::backup::Storage;
