@@ -4,6 +4,7 @@
 //! clusters. The rest is in collapsed sections. Nothing in the body depends on the time or the
 //! machine of the run, so a repeated run does not edit the pull request.
 
+mod cluster_view;
 mod destinations;
 mod diff;
 pub(super) mod document;
@@ -15,6 +16,7 @@ pub(super) mod inline;
 mod new_plan;
 mod reason;
 
+pub(super) use cluster_view::name_clusters;
 pub use evidence::SavedEvidence;
 pub(super) use findings::describe_hint;
 pub use follow_up::FollowUp;
@@ -25,16 +27,13 @@ pub use new_plan::new_plan_comment;
 
 use std::collections::BTreeMap;
 
-use super::{BuildProof, ClusterReport, PlanReport, PreviewReport};
-use crate::model::name::and_more;
-use crate::preview::{ObjectAction, ObjectPreview};
+use super::{BuildProof, PlanReport, PreviewReport};
+use crate::preview::ObjectAction;
 use crate::redact;
+use cluster_view::ClusterView;
 use document::Document;
 use findings::SortedFindings;
 use inline::{code, prose};
-
-/// The most clusters that are named in one place.
-const MAX_NAMED_CLUSTERS: usize = 3;
 
 /// The input for the body of a pull request.
 pub struct PullRequestBody<'a> {
@@ -43,34 +42,6 @@ pub struct PullRequestBody<'a> {
     /// The `--context` of this run, which applies to clusters without one in `leeward.yaml`.
     pub context: Option<&'a str>,
     pub follow_up: &'a FollowUp,
-}
-
-/// A cluster of the plan, with its live object.
-struct ClusterView<'a> {
-    report: &'a ClusterReport,
-    /// The preview of its object, if it exists and the effect of the merge on it is known.
-    live: Option<&'a ObjectPreview>,
-    context: Option<&'a str>,
-    /// A name that is unique together with `context`.
-    name: String,
-}
-
-impl ClusterView<'_> {
-    /// Returns the context and the name as Markdown.
-    fn label(&self) -> String {
-        match self.context {
-            Some(context) => format!("{} {}", inline::literal(context), code(&self.name)),
-            None => code(&self.name),
-        }
-    }
-
-    /// Returns the context and the name for a code block.
-    fn plain_label(&self) -> String {
-        match self.context {
-            Some(context) => format!("{context} {}", self.name),
-            None => self.name.clone(),
-        }
-    }
 }
 
 impl PullRequestBody<'_> {
@@ -202,18 +173,6 @@ impl PullRequestBody<'_> {
             format!("- Live objects: {}", prose(&source))
         }));
         items
-    }
-}
-
-/// Joins the labels of some of the `total` clusters, or counts them if there are many.
-pub(super) fn name_clusters(labels: &[String], total: usize) -> String {
-    match labels.len() {
-        count if count <= MAX_NAMED_CLUSTERS => labels.join(", "),
-        count if count == total => format!("all {total} clusters"),
-        count => {
-            let listed = MAX_NAMED_CLUSTERS - 1;
-            labels[..listed].join(", ") + &and_more(count - listed)
-        }
     }
 }
 

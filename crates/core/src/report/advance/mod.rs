@@ -8,7 +8,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::finding::FindingReport;
-use super::{ManualChange, PullRequestStatus, Report, StyledText};
+use super::{ManualChange, PullRequestStatus};
 use crate::model::incident::Stage;
 use crate::model::progress::{AdvanceState, Progress, Reason};
 use crate::redact::{redact_lines, redact_url_credentials};
@@ -109,17 +109,5 @@ impl AdvanceReport {
             }
         }
         self
-    }
-}
-
-impl Report for AdvanceReport {
-    const KIND: &'static str = "Advance";
-
-    fn heading(&self) -> String {
-        format!("Backups: {}", self.state.as_str())
-    }
-
-    fn styled_text(&self, with_details: bool) -> StyledText {
-        text::render(self, &[], with_details)
     }
 }

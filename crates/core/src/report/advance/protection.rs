@@ -3,10 +3,9 @@
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::{AdvanceReport, text};
-use crate::model::progress::{Protection, ProtectionState};
+use super::AdvanceReport;
+use crate::model::progress::Protection;
 use crate::redact::redact_lines;
-use crate::report::{Report, StyledText};
 
 /// Whether each cluster is protected, the steps that a run has taken, and the situation afterwards.
 #[doc(hidden)]
@@ -43,21 +42,5 @@ impl AdvanceOutcome {
         }
         self.report = self.report.redacted();
         self
-    }
-}
-
-impl Report for AdvanceOutcome {
-    const KIND: &'static str = AdvanceReport::KIND;
-
-    fn heading(&self) -> String {
-        let mut clusters = self.protection.iter();
-        if clusters.any(|cluster| cluster.verdict.state == ProtectionState::Unprotected) {
-            return format!("Backups: not protected, {}", self.report.state.as_str());
-        }
-        self.report.heading()
-    }
-
-    fn styled_text(&self, with_details: bool) -> StyledText {
-        text::render(&self.report, &self.protection, with_details)
     }
 }

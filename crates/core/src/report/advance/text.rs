@@ -5,14 +5,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
 
-use super::{AdvanceReport, AdvanceStep, ClusterProgress, ClusterProtection, StepKind};
+use super::{
+    AdvanceOutcome, AdvanceReport, AdvanceStep, ClusterProgress, ClusterProtection, StepKind,
+};
 use crate::model::duration::{format_duration, format_time};
 use crate::model::finding::{Level, ids};
 use crate::model::progress::{AdvanceState, Protection, ProtectionState, Reason};
 use crate::report::finding::WHOLE_RUN;
 use crate::report::phrases::{abbreviate_list, pluralize};
 use crate::report::writer::{TextWriter, WIDTH, wrapped};
-use crate::report::{Style, StyledText};
+use crate::report::{Report, Style, StyledText};
 use crate::suggestion::Hint;
 
 /// With more clusters than this, those with the same message share a row unless details are wanted.
@@ -27,7 +29,35 @@ const KEY_NOTES: [&str; 2] = [ids::KEY_UNUSED, ids::SECRET_CONTENT];
 /// The name of a cluster, and a message about it.
 type Row<'a> = (&'a String, &'a String);
 
-pub(super) fn render(
+impl Report for AdvanceReport {
+    const KIND: &'static str = "Advance";
+
+    fn heading(&self) -> String {
+        format!("Backups: {}", self.state.as_str())
+    }
+
+    fn styled_text(&self, with_details: bool) -> StyledText {
+        render(self, &[], with_details)
+    }
+}
+
+impl Report for AdvanceOutcome {
+    const KIND: &'static str = AdvanceReport::KIND;
+
+    fn heading(&self) -> String {
+        let mut clusters = self.protection.iter();
+        if clusters.any(|cluster| cluster.verdict.state == ProtectionState::Unprotected) {
+            return format!("Backups: not protected, {}", self.report.state.as_str());
+        }
+        self.report.heading()
+    }
+
+    fn styled_text(&self, with_details: bool) -> StyledText {
+        render(&self.report, &self.protection, with_details)
+    }
+}
+
+fn render(
     report: &AdvanceReport,
     verdicts: &[ClusterProtection],
     with_details: bool,

@@ -2,9 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use serde::Serialize;
-
-use super::PlanReport;
+use super::{LiveWarning, PlanReport};
 use crate::model::finding::{Finding, Level, ids};
 use crate::model::object::{PXC_GROUP, PXC_KIND};
 use crate::preview::ObjectPreview;
@@ -12,15 +10,6 @@ use crate::redact;
 use crate::report::PreviewReport;
 use crate::report::finding::WHOLE_RUN;
 use crate::suggestion::Hint;
-
-/// A warning of the preview, such as a manual change that the merge reverts.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct LiveWarning {
-    /// The cluster, object or root that it is about. Empty if it is about none of them.
-    pub subject: String,
-    #[serde(flatten)]
-    pub finding: Finding,
-}
 
 impl PlanReport {
     /// Records the warnings of a preview of this plan.

@@ -14,7 +14,6 @@ mod title;
 
 pub(super) use checks::is_summarized;
 pub use diff::{changed_lines, unified_diff};
-pub use live::LiveWarning;
 pub use manual::{ManualChange, ManualForm, ManualStep};
 pub use outcome::{ClusterOutcome, Destination};
 pub(super) use title::Effect;
@@ -22,8 +21,8 @@ pub(super) use title::Effect;
 use serde::Serialize;
 
 use super::clock::ClockReport;
+use super::next_step;
 use super::revision::{NamedCommit, abbreviate_commit};
-use super::{Report, StyledText, next_step};
 use crate::lifecycle::StageNumber;
 use crate::model::finding::Finding;
 use crate::model::incident::{Action, Stage};
@@ -71,6 +70,15 @@ pub struct PlanReport {
     pub manual: Vec<ManualChange>,
     /// Why leeward refused the plan, or why the push or the pull request failed.
     pub refusal: Option<RefusalReport>,
+}
+
+/// A warning of the preview, such as a manual change that the merge reverts.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct LiveWarning {
+    /// The cluster, object or root that it is about. Empty if it is about none of them.
+    pub subject: String,
+    #[serde(flatten)]
+    pub finding: Finding,
 }
 
 /// The error that ended the run.
@@ -218,24 +226,5 @@ impl PlanReport {
             [first, second] => format!("{first} and {second} of {storage}"),
             several => format!("{} settings of {storage}", several.len()),
         }
-    }
-}
-
-impl Report for PlanReport {
-    const KIND: &'static str = "Plan";
-
-    /// Returns, for example, `Failover: incident minio-a-1122, stage protect`.
-    fn heading(&self) -> String {
-        let (first, rest) = self.action.as_str().split_at(1);
-        format!(
-            "{}{rest}: incident {}, stage {}",
-            first.to_uppercase(),
-            self.incident,
-            self.stage.as_str()
-        )
-    }
-
-    fn styled_text(&self, with_details: bool) -> StyledText {
-        text::render(self, with_details)
     }
 }

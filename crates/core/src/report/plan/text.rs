@@ -20,12 +20,31 @@ use crate::report::finding::{FindingReport, WHOLE_RUN};
 use crate::report::phrases::pluralize;
 use crate::report::revision::abbreviate_commit;
 use crate::report::writer::TextWriter;
-use crate::report::{Style, StyledText, clock};
+use crate::report::{Report, Style, StyledText, clock};
 
 /// The most reasons for failed reads that the summary shows.
 const MAX_READ_FAILURES: usize = 2;
 
-pub(super) fn render(report: &PlanReport, with_details: bool) -> StyledText {
+impl Report for PlanReport {
+    const KIND: &'static str = "Plan";
+
+    /// Returns, for example, `Failover: incident minio-a-1122, stage protect`.
+    fn heading(&self) -> String {
+        let (first, rest) = self.action.as_str().split_at(1);
+        format!(
+            "{}{rest}: incident {}, stage {}",
+            first.to_uppercase(),
+            self.incident,
+            self.stage.as_str()
+        )
+    }
+
+    fn styled_text(&self, with_details: bool) -> StyledText {
+        render(self, with_details)
+    }
+}
+
+fn render(report: &PlanReport, with_details: bool) -> StyledText {
     if !report.direct_script.is_empty() {
         return StyledText::plain(render_direct_script(report));
     }

@@ -2,10 +2,9 @@
 
 use serde::Serialize;
 
-use super::PreviewReport;
 use crate::model::finding::{Finding, Level};
 use crate::model::live::ErrorReason;
-use crate::preview::{ApplyMethod, Basis, ObjectAction, ObjectPreview, RootPreview};
+use crate::preview::{ObjectAction, ObjectPreview, RootPreview};
 use crate::report::phrases::pluralize;
 
 /// The number of objects for each outcome of a merge.
@@ -129,56 +128,4 @@ pub(super) fn is_untouched_secret(object: &ObjectPreview) -> bool {
     object.action == ObjectAction::CannotTell
         && is_skipped_secret(object)
         && object.intended_changes.is_empty()
-}
-
-/// Describes the controllers and the basis of the prediction:
-/// `controller flux (…), predicted without a dry run`.
-pub(super) fn describe_controllers(report: &PreviewReport) -> Option<String> {
-    let count = |basis| {
-        report
-            .roots
-            .iter()
-            .flat_map(|root| &root.objects)
-            .filter(|object| object.basis == basis)
-            .count()
-    };
-
-    let basis_note = match (count(Basis::Predicted), count(Basis::ServerVerified)) {
-        (0, 0) => "",
-        (_, 0) => ", predicted without a dry run",
-        (0, _) => ", checked by a dry run on the server",
-        _ => ", partly checked by a dry run on the server",
-    };
-
-    let description = match report.roots.as_slice() {
-        [] => return None,
-        [root] if !root.objects.is_empty() && count(Basis::ChartModel) == root.objects.len() => {
-            "a file of Helm values, predicted from the chart".to_owned()
-        }
-        [root] => format!(
-            "controller {} ({}){basis_note}",
-            method_name(root.method),
-            root.detection_reason
-        ),
-        roots => {
-            let mut methods: Vec<&str> =
-                roots.iter().map(|root| method_name(root.method)).collect();
-            methods.sort_unstable();
-            methods.dedup();
-            format!(
-                "{} roots, applied by {}{basis_note}",
-                roots.len(),
-                methods.join(", ")
-            )
-        }
-    };
-    Some(description)
-}
-
-pub(super) fn method_name(method: ApplyMethod) -> &'static str {
-    match method {
-        ApplyMethod::ArgoCd => "argocd",
-        ApplyMethod::ArgoCdSsa => "argocd-ssa",
-        ApplyMethod::Flux => "flux",
-    }
 }

@@ -4,10 +4,9 @@
 //! *intended* (in Git), *drift* (manual changes) and *effective* (what the controller will change).
 //! A root or an object is *quiet* if there is nothing to report about it.
 
-use super::summary::{describe_controllers, method_name};
 use super::{PreviewReport, difference, is_quiet, is_quiet_root, notable_objects};
 use crate::model::finding::Finding;
-use crate::preview::{Basis, FieldChange, ObjectAction, ObjectPreview, RootPreview};
+use crate::preview::{ApplyMethod, Basis, FieldChange, ObjectAction, ObjectPreview, RootPreview};
 use crate::redact;
 use crate::report::finding::FindingReport;
 use crate::report::phrases::{abbreviate_list, pluralize};
@@ -233,5 +232,57 @@ fn write_unchanged(writer: &mut TextWriter, names: &[String], noun: &str) {
             pluralize(names.len(), noun, &format!("{noun}s")),
             abbreviate_list(names)
         ));
+    }
+}
+
+/// Describes the controllers and the basis of the prediction:
+/// `controller flux (…), predicted without a dry run`.
+fn describe_controllers(report: &PreviewReport) -> Option<String> {
+    let count = |basis| {
+        report
+            .roots
+            .iter()
+            .flat_map(|root| &root.objects)
+            .filter(|object| object.basis == basis)
+            .count()
+    };
+
+    let basis_note = match (count(Basis::Predicted), count(Basis::ServerVerified)) {
+        (0, 0) => "",
+        (_, 0) => ", predicted without a dry run",
+        (0, _) => ", checked by a dry run on the server",
+        _ => ", partly checked by a dry run on the server",
+    };
+
+    let description = match report.roots.as_slice() {
+        [] => return None,
+        [root] if !root.objects.is_empty() && count(Basis::ChartModel) == root.objects.len() => {
+            "a file of Helm values, predicted from the chart".to_owned()
+        }
+        [root] => format!(
+            "controller {} ({}){basis_note}",
+            method_name(root.method),
+            root.detection_reason
+        ),
+        roots => {
+            let mut methods: Vec<&str> =
+                roots.iter().map(|root| method_name(root.method)).collect();
+            methods.sort_unstable();
+            methods.dedup();
+            format!(
+                "{} roots, applied by {}{basis_note}",
+                roots.len(),
+                methods.join(", ")
+            )
+        }
+    };
+    Some(description)
+}
+
+fn method_name(method: ApplyMethod) -> &'static str {
+    match method {
+        ApplyMethod::ArgoCd => "argocd",
+        ApplyMethod::ArgoCdSsa => "argocd-ssa",
+        ApplyMethod::Flux => "flux",
     }
 }

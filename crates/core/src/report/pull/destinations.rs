@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::ClusterView;
+use super::cluster_view::ClusterView;
 use super::document::Document;
 use super::inline::{code, table_row};
 use crate::lifecycle::{self, BackupEvidence, NextStep, Rollout};

@@ -9,9 +9,10 @@ use std::collections::BTreeSet;
 use serde_json::{Map, Value, json};
 use similar::TextDiff;
 
+use super::cluster_view::ClusterView;
 use super::document::Document;
 use super::inline::single_line;
-use super::{ClusterView, name_clusters};
+use super::name_clusters;
 use crate::model::incident::Stage;
 use crate::preview::FieldChange;
 use crate::report::abbreviate_list;

@@ -2,9 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::cluster_view::{ClusterView, MAX_NAMED_CLUSTERS};
 use super::document::Document;
 use super::inline::{code, literal, prose, sentence, whole_code};
-use super::{ClusterView, MAX_NAMED_CLUSTERS, name_clusters};
+use super::name_clusters;
 use crate::model::finding::{Finding, Level, ids};
 use crate::provenance::ASSUMPTION_IDS;
 use crate::report::phrases::{abbreviate_list, group_by_ordered_key, pluralize};

@@ -10,7 +10,7 @@ use crate::model::cluster::ClusterId;
 use crate::model::finding::Finding;
 use crate::model::incident::{Action, Stage};
 use crate::model::path::RepoPath;
-use crate::report::{ClusterOutcome, Destination, NamedCommit};
+use crate::report::{ClusterOutcome, ClusterReport, Destination, NamedCommit};
 use crate::suggestion::{Arguments, Subcommand, SuggestedCommand};
 
 /// The smallest limit on the body of a pull request among the Git hosting services (forges).

@@ -3,11 +3,10 @@
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::{ClusterIdentity, ReadinessReport, html, metrics, redact, text};
+use super::{ClusterIdentity, ReadinessReport, redact};
 use crate::model::drill::ProvenRestore;
 use crate::model::duration::format_time;
 use crate::readiness::{DrillAssessment, DrillStanding, Readiness};
-use crate::report::{Report, StyledText};
 
 /// The readiness of the clusters of a repository.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
@@ -17,7 +16,7 @@ pub struct CheckReport {
     pub readiness: ReadinessReport,
     /// The drills of each cluster, worst state first; absent without `drill` in `leeward.yaml`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    drills: Vec<ClusterDrills>,
+    pub(super) drills: Vec<ClusterDrills>,
 }
 
 /// The drills of one cluster.
@@ -48,26 +47,6 @@ impl CheckReport {
             }
         }
         Self { readiness, drills }
-    }
-
-    pub fn html(&self) -> anyhow::Result<String> {
-        html::render(&self.readiness, &self.drills)
-    }
-
-    pub fn metrics(&self) -> String {
-        self.readiness.metrics() + &metrics::render_drills(&self.drills)
-    }
-}
-
-impl Report for CheckReport {
-    const KIND: &'static str = ReadinessReport::KIND;
-
-    fn heading(&self) -> String {
-        self.readiness.heading()
-    }
-
-    fn styled_text(&self, with_details: bool) -> StyledText {
-        text::render(&self.readiness, &self.drills, with_details)
     }
 }
 

@@ -1,6 +1,9 @@
 //! The report of `leeward check`: whether each cluster can be restored, and could fail over.
+//!
+//! This file and `drill` have the data, and `formats` assembles the output from the other files.
 
 mod drill;
+mod formats;
 mod html;
 mod metrics;
 mod summary;
@@ -13,7 +16,7 @@ use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{FindingReport, Report, StyledText, VerifiedBackup, next_step};
+use super::{FindingReport, VerifiedBackup, next_step};
 use crate::integrity::{Completeness, Timeline};
 use crate::model::incident::{Action, Incident, Stage};
 use crate::readiness::{CheckResult, Question, Readiness};
@@ -164,22 +167,6 @@ impl ReadinessReport {
             next,
         }
     }
-
-    /// Returns a self-contained web page.
-    pub fn html(&self) -> anyhow::Result<String> {
-        html::render(self, &[])
-    }
-
-    /// Returns metrics in the text format of Prometheus.
-    pub fn metrics(&self) -> String {
-        metrics::render(self)
-    }
-
-    /// Returns the metrics of a run that ended with an error instead of a report.
-    #[doc(hidden)]
-    pub fn metrics_of_failed_run(started_at: Timestamp) -> String {
-        metrics::render_run(started_at, &[])
-    }
 }
 
 /// Messages can quote a URL from the repository.
@@ -282,17 +269,5 @@ impl IncidentSummary {
     fn describe(&self) -> String {
         let stage = self.stage.map_or("proposed", Stage::as_str);
         format!("`{}` ({}, {stage})", self.id, self.action.as_str())
-    }
-}
-
-impl Report for ReadinessReport {
-    const KIND: &'static str = "Readiness";
-
-    fn heading(&self) -> String {
-        format!("Backup readiness: {}", summary::state_label(self.state))
-    }
-
-    fn styled_text(&self, with_details: bool) -> StyledText {
-        text::render(self, &[], with_details)
     }
 }

@@ -3,10 +3,10 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{NextAdvice, VerdictReport, text};
+use super::{NextAdvice, VerdictReport};
 use crate::failure::Failure;
 use crate::redact::{self, redact_lines};
-use crate::report::{Report, StyledText, next_step};
+use crate::report::next_step;
 use crate::suggestion::Hint;
 use crate::verify::Outcome;
 
@@ -91,22 +91,5 @@ impl VerdictListReport {
     /// Returns the reports of the clusters that were verified.
     pub fn reports(&self) -> impl Iterator<Item = &VerdictReport> {
         self.clusters.iter().filter_map(|row| row.report.as_ref())
-    }
-}
-
-impl Report for VerdictListReport {
-    const KIND: &'static str = "VerdictList";
-
-    fn heading(&self) -> String {
-        format!(
-            "{}: incident {}, {} clusters",
-            self.verdict.as_str(),
-            self.incident,
-            self.clusters.len()
-        )
-    }
-
-    fn styled_text(&self, with_details: bool) -> StyledText {
-        text::render_list(self, with_details)
     }
 }

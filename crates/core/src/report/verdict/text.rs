@@ -11,14 +11,53 @@ use super::{ClusterVerdict, NextAdvice, VerdictListReport, VerdictReport};
 use crate::report::clock::format_duration;
 use crate::report::phrases::{abbreviate_list, pluralize};
 use crate::report::writer::{TextWriter, WIDTH, wrapped};
-use crate::report::{Style, StyledText};
+use crate::report::{Report, Style, StyledText};
 use crate::suggestion::Hint;
 use crate::verify::{Check, CheckName, Outcome};
 
 /// The width of the two columns before the message of a check.
 const INDENT: usize = 24;
 
-pub(super) fn render(report: &VerdictReport, with_details: bool) -> StyledText {
+impl Report for VerdictReport {
+    const KIND: &'static str = "Verdict";
+
+    fn heading(&self) -> String {
+        format!(
+            "{}: incident {}, stage {}",
+            self.verdict.as_str(),
+            self.incident,
+            self.stage.as_str()
+        )
+    }
+
+    fn subject(&self) -> Option<String> {
+        let cluster = self.cluster.qualified_name();
+        Some(format!("{cluster}, {}", self.live_source))
+    }
+
+    fn styled_text(&self, with_details: bool) -> StyledText {
+        render(self, with_details)
+    }
+}
+
+impl Report for VerdictListReport {
+    const KIND: &'static str = "VerdictList";
+
+    fn heading(&self) -> String {
+        format!(
+            "{}: incident {}, {} clusters",
+            self.verdict.as_str(),
+            self.incident,
+            self.clusters.len()
+        )
+    }
+
+    fn styled_text(&self, with_details: bool) -> StyledText {
+        render_list(self, with_details)
+    }
+}
+
+fn render(report: &VerdictReport, with_details: bool) -> StyledText {
     let mut writer = TextWriter::default();
     let outcomes: Vec<Outcome> = report.checks.iter().map(|check| check.outcome).collect();
     let elapsed = describe_elapsed_time(report).unwrap_or_default();
@@ -41,7 +80,7 @@ pub(super) fn render(report: &VerdictReport, with_details: bool) -> StyledText {
     writer.finish()
 }
 
-pub(super) fn render_list(list: &VerdictListReport, with_details: bool) -> StyledText {
+fn render_list(list: &VerdictListReport, with_details: bool) -> StyledText {
     let mut writer = TextWriter::default();
     let outcomes: Vec<Outcome> = list.clusters.iter().map(|row| row.verdict).collect();
     let counts = count_outcomes(&outcomes, "cluster", "clusters");
