@@ -9,7 +9,8 @@ use reqwest::Method;
 use serde_json::{Map, Value, json};
 
 use super::error::{ApiError, ApiErrorKind};
-use super::http::{HttpClient, Idempotence};
+use super::http::HttpClient;
+use super::retry::Idempotence;
 use super::types::{Author, Comment, PullRequest, PullRequestSpec, PullRequestState};
 
 /// Sends requests for one project. Paths are relative to the project, or to the API root if they

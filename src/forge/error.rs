@@ -6,8 +6,8 @@ use std::time::Duration;
 use serde_json::Value;
 
 use super::detect::Project;
-use super::http::ForgeResponse;
 use super::kind::ForgeKind;
+use super::response::ForgeResponse;
 use crate::failure::{Failure, external};
 use crate::redact::Redactor;
 use crate::suggestion::{Flag, Hint, SuggestedCommand, placeholder};

@@ -1,11 +1,8 @@
 //! The supported forges and their constants.
 //!
-//! To add a forge, add a variant, its profile, and an implementation of [`Api`] in a new file.
+//! To add a forge, add a variant, its profile, and an implementation of [`Api`](super::api::Api)
+//! in a new file. `api_for` in `mod.rs` selects it.
 
-use super::api::Api;
-use super::gitea::Gitea;
-use super::github::GitHub;
-use super::gitlab::GitLab;
 use crate::model::config::ForgeName;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum, serde::Serialize)]
@@ -71,7 +68,6 @@ pub(super) struct ForgeProfile {
     /// Title prefixes that mark a draft. leeward writes the first one. Empty if the API has a draft
     /// field instead.
     pub(super) draft_prefixes: &'static [&'static str],
-    pub(super) api: &'static dyn Api,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -105,7 +101,6 @@ static GITHUB: ForgeProfile = ForgeProfile {
         "Log in with a classic token that has the scope `write:packages`. A new package is private, so in its settings, give the user of LEEWARD_TOKEN the role Read.",
     ),
     draft_prefixes: &[],
-    api: &GitHub,
 };
 
 static GITLAB: ForgeProfile = ForgeProfile {
@@ -127,7 +122,6 @@ static GITLAB: ForgeProfile = ForgeProfile {
     pull_permissions: "scopes `api` and `read_registry`, role Developer",
     image_access: None,
     draft_prefixes: &["Draft: ", "[Draft] ", "(Draft) "],
-    api: &GitLab,
 };
 
 static GITEA: ForgeProfile = ForgeProfile {
@@ -151,7 +145,6 @@ static GITEA: ForgeProfile = ForgeProfile {
         "If an organization owns the repository, add the user of LEEWARD_TOKEN to a team that may read its packages: a collaborator cannot pull the image.",
     ),
     draft_prefixes: &["WIP: ", "WIP:", "[WIP] ", "[WIP]"],
-    api: &Gitea,
 };
 
 impl ForgeKind {

@@ -20,6 +20,7 @@ mod kind;
 mod obsolete;
 mod open_or_update;
 mod permission;
+mod response;
 mod retry;
 mod reviews;
 mod token;
@@ -38,6 +39,9 @@ pub use detect::Project;
 pub use environment::ForgeEnvironment;
 use error::{ApiError, default_hint};
 use find::TokenUser;
+use gitea::Gitea;
+use github::GitHub;
+use gitlab::GitLab;
 use http::HttpClient;
 pub use kind::ForgeKind;
 pub(crate) use permission::PullRequestPermission;
@@ -68,7 +72,7 @@ impl Forge {
     ) -> Result<Self, Failure> {
         let http = HttpClient::new(&project, &token, request_timeout)?;
         let name = project.path.clone();
-        let api_path = project.kind.profile().api.project_path(&project.path);
+        let api_path = api_for(project.kind).project_path(&project.path);
         Ok(Self {
             project,
             token,
@@ -88,7 +92,7 @@ impl Forge {
     }
 
     fn api(&self) -> &'static dyn Api {
-        self.project.kind.profile().api
+        api_for(self.project.kind)
     }
 
     /// Converts an API error into a failure, and adds the default hint if it has none.
@@ -111,5 +115,14 @@ impl std::fmt::Debug for Forge {
             .field("project", &self.project)
             .field("token", &self.token)
             .finish_non_exhaustive()
+    }
+}
+
+/// Returns the implementation of the requests that differ between forges.
+fn api_for(kind: ForgeKind) -> &'static dyn Api {
+    match kind {
+        ForgeKind::GitHub => &GitHub,
+        ForgeKind::GitLab => &GitLab,
+        ForgeKind::Gitea => &Gitea,
     }
 }

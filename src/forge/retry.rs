@@ -9,7 +9,7 @@ use std::time::Duration;
 use jiff::Timestamp;
 
 use super::error::{ApiError, ApiErrorKind, Retry};
-use super::http::{ForgeResponse, Idempotence};
+use super::response::ForgeResponse;
 use crate::backoff::Backoff;
 
 /// Enough retries to outlast a restart of about ten seconds.
@@ -26,6 +26,13 @@ const BRANCH_BACKOFF: Backoff = Backoff::doubling(Duration::from_millis(500));
 const SECONDARY_LIMIT_WAIT: Duration = Duration::from_mins(1);
 /// How much of a response is searched for the message of a rate limit.
 const MAX_SEARCHED_BODY_BYTES: usize = 4096;
+
+/// Whether a request may be sent again if it is unknown whether it arrived.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Idempotence {
+    Idempotent,
+    NotIdempotent,
+}
 
 /// Returns the delay before the next attempt, or `None` if the request must not be retried.
 pub(super) fn retry_delay(

@@ -5,7 +5,7 @@ use super::*;
 /// Returns the error for a response. The token that has to be redacted is `c4nary-c4nary`.
 fn parse_error(code: u16, media_type: &str, body: &str) -> ApiError {
     let response = ForgeResponse {
-        token: crate::forge::http::TokenHeaders::default(),
+        token: crate::forge::response::TokenHeaders::default(),
         code,
         media_type: media_type.to_owned(),
         retry_after: None,
