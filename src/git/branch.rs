@@ -12,11 +12,11 @@ use std::path::{Path, PathBuf};
 use anyhow::Context as _;
 use git2::{ErrorCode, Oid};
 
+use super::branch_name::{PROBE_BRANCH, incident_from_branch, is_proposal_branch};
+use super::commit_info::Commit;
 use super::error::git_error;
 use super::hints;
 use super::open::Repository;
-use super::probe::PROBE_BRANCH;
-use super::revision::Commit;
 use crate::failure::{Failure, external, refused};
 use crate::suggestion::{SuggestedCommand, quoted};
 
@@ -378,15 +378,6 @@ impl Repository {
 
         Ok(work_trees)
     }
-}
-
-pub(super) fn is_proposal_branch(branch: &str) -> bool {
-    branch.starts_with("leeward/")
-}
-
-/// Returns the incident of a branch `leeward/<incident>/<stage>`.
-pub(super) fn incident_from_branch(branch: &str) -> &str {
-    branch.split('/').nth(1).unwrap_or_default()
 }
 
 fn read_if_exists(path: &Path) -> anyhow::Result<Option<String>> {

@@ -6,14 +6,14 @@
 use anyhow::{Context as _, anyhow, ensure};
 use git2::Oid;
 
+use super::commit_info::Commit;
 use super::diff::{diff_trees, path_text};
 use super::error::git_error;
-use super::history::{INCIDENT_TRAILER, has_incident_trailer};
 use super::identity::configured_identity;
 use super::open::Repository;
 use super::prepare::{BranchUpdate, PreparedCommit};
-use super::revision::Commit;
 use super::sign::Signing;
+use super::trailers::{INCIDENT_TRAILER, has_incident_trailer};
 
 impl Repository {
     /// Creates the commit and moves the branch to it. If the change is already proposed, returns

@@ -8,9 +8,7 @@ use anyhow::Context as _;
 use git2::Oid;
 
 use super::error::git_error;
-use super::open::Repository;
-use super::revision::Commit;
-use super::tree::TreeItem;
+use super::tree_item::TreeItem;
 
 /// A path in a Git tree, which need not be UTF-8.
 pub(super) type TreePath = Vec<u8>;
@@ -27,16 +25,6 @@ pub(super) type TreeDiff = BTreeMap<TreePath, EntryChange>;
 
 /// The old paths of moved files, by their new paths.
 pub(super) type Moves = BTreeMap<TreePath, TreePath>;
-
-impl Repository {
-    /// Returns the paths that differ between the files of two commits, sorted.
-    pub fn changed_paths(&self, before: &Commit, after: &Commit) -> anyhow::Result<Vec<String>> {
-        let tree =
-            |commit: &Commit| Ok::<_, anyhow::Error>(self.read_commit(commit.oid()?)?.tree_id());
-        let diff = diff_trees(&self.raw, Some(tree(before)?), Some(tree(after)?))?;
-        Ok(diff.keys().map(|path| path_text(path)).collect())
-    }
-}
 
 /// Compares two trees. `None` stands for the empty tree.
 pub(super) fn diff_trees(

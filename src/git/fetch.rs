@@ -11,9 +11,10 @@ use anyhow::Context as _;
 use git2::{Oid, Reference};
 
 use super::backoff::retry_delay;
+use super::commit_info::Commit;
 use super::hints;
 use super::remote::{Remote, RemoteError, RemoteErrorKind, RemoteRefs};
-use super::revision::{Base, Commit};
+use super::revision::Base;
 use crate::failure::{Failure, external, refused};
 use crate::suggestion::{Flag, Hint, SuggestedCommand};
 

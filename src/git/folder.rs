@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use git2::Oid;
 
-use super::tree::TreeItem;
+use super::tree_item::TreeItem;
 
 /// The cache is emptied when its folders have more entries than this.
 const MAX_CACHED_ENTRIES: usize = 100_000;

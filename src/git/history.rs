@@ -11,22 +11,13 @@ use anyhow::Context as _;
 use git2::{ErrorCode, Oid, Sort};
 use jiff::Timestamp;
 
+use super::commit_info::Commit;
 use super::diff::{TreePath, diff_trees, path_text};
 use super::error::git_error;
 use super::open::Repository;
-use super::revision::Commit;
 use super::three_way::FileMerge;
+use super::trailers::{BASE_TRAILER, belongs_to_incident, is_unmodified_leeward_commit};
 use super::tree::Tree;
-use crate::model::incident::Stage;
-
-/// The trailer that marks a commit as leeward's; its value is the incident.
-pub(super) const INCIDENT_TRAILER: &str = "Leeward-Incident";
-
-/// The trailer that records the base commit for which a change was planned.
-const BASE_TRAILER: &str = "Leeward-Base";
-
-/// The trailer that names the stage that a commit proposes.
-const STAGE_TRAILER: &str = "Leeward-Stage";
 
 pub(super) struct UserCommit {
     pub(super) commit: Commit,
@@ -56,46 +47,6 @@ impl BranchHistory {
             paths.map(move |path| (&user_commit.commit, path))
         })
     }
-}
-
-/// Returns the incidents that the trailers of a commit message name.
-pub(super) fn incident_trailers(message: &str) -> Vec<String> {
-    let Ok(trailers) = git2::message_trailers_strs(message) else {
-        return Vec::new();
-    };
-    trailers
-        .iter()
-        .filter(|(key, _)| *key == INCIDENT_TRAILER)
-        .map(|(_, value)| value.trim().to_owned())
-        .collect()
-}
-
-pub(super) fn has_incident_trailer(message: &str, incident: &str) -> bool {
-    incident_trailers(message).iter().any(|id| id == incident)
-}
-
-/// Returns whether a commit carries the trailer of an incident.
-pub(super) fn belongs_to_incident(commit: &git2::Commit<'_>, incident: &str) -> bool {
-    has_incident_trailer(&String::from_utf8_lossy(commit.message_bytes()), incident)
-}
-
-/// Returns whether a commit proposes one of the stages that can end incidents.
-pub(super) fn has_final_stage_trailer(commit: &git2::Commit<'_>) -> bool {
-    let final_stages = [Stage::Failback, Stage::Cleanup].map(Stage::as_str);
-    let trailers = git2::message_trailers_strs(&String::from_utf8_lossy(commit.message_bytes()));
-    trailers.is_ok_and(|trailers| {
-        trailers
-            .iter()
-            .any(|(key, value)| key == STAGE_TRAILER && final_stages.contains(&value.trim()))
-    })
-}
-
-/// Returns whether a commit is exactly as leeward created it.
-///
-/// Amending or rebasing keeps the trailer and the author date, but changes the committer date.
-pub(super) fn is_unmodified_leeward_commit(commit: &git2::Commit<'_>, incident: &str) -> bool {
-    belongs_to_incident(commit, incident)
-        && commit.author().when().seconds() == commit.committer().when().seconds()
 }
 
 impl Repository {
@@ -141,6 +92,14 @@ impl Repository {
         self.walk_commits(tip.oid()?, &[known.oid()?])?
             .map(|commit| Ok(Commit::from_raw(&commit?)))
             .collect()
+    }
+
+    /// Returns the paths that differ between the files of two commits, sorted.
+    pub fn changed_paths(&self, before: &Commit, after: &Commit) -> anyhow::Result<Vec<String>> {
+        let tree =
+            |commit: &Commit| Ok::<_, anyhow::Error>(self.read_commit(commit.oid()?)?.tree_id());
+        let diff = diff_trees(&self.raw, Some(tree(before)?), Some(tree(after)?))?;
+        Ok(diff.keys().map(|path| path_text(path)).collect())
     }
 
     /// Returns whether the history of `tip` contains `id`.
@@ -341,21 +300,4 @@ impl Repository {
 
 fn history_error_context(tip: Oid) -> String {
     format!("failed to follow the history of commit `{tip}`")
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn recognizes_only_a_real_trailer_of_the_same_incident() {
-        let message = "recovery: move the backups\n\nWhy.\n\nLeeward-Incident: minio-a\nLeeward-Stage: protect\n";
-        assert!(
-            has_incident_trailer(message, "minio-a") && !has_incident_trailer(message, "minio-b")
-        );
-        assert!(!has_incident_trailer(
-            "Revert \"recovery\"\n\nThis was Leeward-Incident: minio-a of yesterday\n",
-            "minio-a"
-        ));
-    }
 }

@@ -1,10 +1,10 @@
 //! Computes the result of merging a pull request, for a preview. No branch gets it.
 
+use super::commit_info::Commit;
 use super::diff::path_text;
 use super::error::git_error;
-use super::history::belongs_to_incident;
 use super::open::Repository;
-use super::revision::Commit;
+use super::trailers::belongs_to_incident;
 use super::tree::Tree;
 
 pub(crate) enum MergeResult {

@@ -2,11 +2,11 @@
 
 use git2::Oid;
 
+use super::commit_info::Commit;
 use super::diff::{diff_trees, path_text};
 use super::open::Repository;
 use super::push::{Attempt, PushOutcome};
 use super::remote::Remote;
-use super::revision::Commit;
 use super::three_way::FileMerge;
 use super::tree::Tree;
 

@@ -11,11 +11,11 @@ use anyhow::Context as _;
 use git2::{Config, ErrorCode, RepositoryOpenFlags};
 
 use super::blob_cache::BlobCache;
-use super::change_status::FirstParentHistory;
 use super::commit_info::CommitCache;
 use super::error::git_error;
 use super::folder::FolderCache;
 use super::hints;
+use super::history_cache::FirstParentHistory;
 use super::remote_urls::RemoteUrlCache;
 use crate::failure::{Failure, refused};
 use crate::suggestion::{Flag, Hint, SuggestedCommand, placeholder};

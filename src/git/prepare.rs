@@ -18,12 +18,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use git2::Oid;
 
 use super::branch::BranchHeads;
+use super::commit_info::Commit;
 use super::diff::{TreePath, path_text};
 use super::hints;
 use super::history::BranchHistory;
 use super::open::Repository;
 use super::published_branch::BranchMerge;
-use super::revision::Commit;
 use super::tree::Tree;
 use super::user_changes::MergeTrees;
 use super::write::TreeChanges;

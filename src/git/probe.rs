@@ -7,15 +7,11 @@ use anyhow::ensure;
 use jiff::Timestamp;
 
 use super::backoff::retry_delay;
-use super::branch::incident_from_branch;
-use super::history::INCIDENT_TRAILER;
+use super::branch_name::{PROBE_BRANCH, incident_from_branch};
 use super::identity::configured_identity;
 use super::push::{Attempt, join_messages};
+use super::trailers::INCIDENT_TRAILER;
 use super::{PUSH_ATTEMPTS, PushOutcome, PushRejection, Remote, Signing};
-
-/// Has the form of a proposal, so that the same rules apply, but no incident can have so long an
-/// id. The name is fixed, because a forge may forbid deleting a branch that has a rule.
-pub(crate) const PROBE_BRANCH: &str = "leeward/write-probe-of-branch-rules/protect";
 
 /// The result of a test push. Each text is the redacted output of Git.
 pub(crate) enum PushProbe {

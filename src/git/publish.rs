@@ -9,11 +9,12 @@ use std::collections::BTreeMap;
 use std::thread::sleep;
 
 use super::backoff::retry_delay;
-use super::branch::{BranchContention, is_proposal_branch};
+use super::branch::BranchContention;
+use super::branch_name::is_proposal_branch;
+use super::commit_info::Commit;
 use super::hints;
 use super::push::{Attempt, PushOutcome};
 use super::remote::{Remote, RemoteError};
-use super::revision::Commit;
 use crate::failure::{Failure, refused};
 use crate::suggestion::{Flag, Hint, SuggestedCommand};
 

@@ -1,15 +1,15 @@
 //! Reads a proposal branch as the remote has it, predicts its merge, and adds a commit to it.
 
-use super::branch::incident_from_branch;
+use super::branch_name::incident_from_branch;
+use super::commit_info::Commit;
 use super::diff::{diff_trees, path_text};
 use super::error::git_error;
 use super::hints;
-use super::history::belongs_to_incident;
 use super::open::Repository;
 use super::push::{Attempt, PushOutcome, join_messages};
 use super::remote::Remote;
-use super::revision::Commit;
 use super::three_way::FileMerge;
+use super::trailers::belongs_to_incident;
 use super::tree::Tree;
 use super::user_changes::MergeTrees;
 use super::write::{TreeChanges, can_hold_file};

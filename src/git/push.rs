@@ -10,10 +10,10 @@ use std::thread::sleep;
 use git2::Oid;
 
 use super::backoff::retry_delay;
+use super::commit_info::Commit;
 use super::porcelain::{RefStatus, parse_ref_status};
 use super::rejection::{PushRejection, is_race};
 use super::remote::{Remote, RemoteError, RemoteErrorKind};
-use super::revision::Commit;
 use crate::failure::{Failure, external};
 use crate::suggestion::SuggestedCommand;
 

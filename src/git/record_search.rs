@@ -7,10 +7,10 @@ use anyhow::{Context as _, ensure};
 use git2::Oid;
 use jiff::{SignedDuration, Timestamp};
 
+use super::commit_info::Commit;
 use super::diff::diff_trees;
 use super::error::git_error;
 use super::open::Repository;
-use super::revision::Commit;
 
 /// SOPS and Sealed Secrets leave the names of a Secret's entries readable.
 const ACCESS_KEY_ENTRY: &str = "AWS_ACCESS_KEY_ID";

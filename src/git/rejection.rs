@@ -2,7 +2,7 @@
 //!
 //! A lost race is worth retrying and a rejection is not, so the two have to be told apart.
 
-use super::branch::is_proposal_branch;
+use super::branch_name::is_proposal_branch;
 use super::hints;
 use crate::suggestion::{Arguments, Flag, Hint, SuggestedCommand, placeholder};
 

@@ -8,7 +8,7 @@ use std::time::Duration;
 use anyhow::Context as _;
 use git2::Oid;
 
-use super::branch::is_proposal_branch;
+use super::branch_name::is_proposal_branch;
 use super::config::{GitConfig, env_variable};
 use super::error::git_error;
 use super::open::Repository;
@@ -122,8 +122,8 @@ impl Repository {
             .context("failed to choose the remote")?;
         let mut program = GitProgram::find(self, timeout)?;
         let urls = match &self.remote_urls {
-            Some(cache) => cache.get_or_read(&program, &name)?,
-            None => RemoteUrls::read(&program, &name)?,
+            Some(cache) => cache.get_or_read(&name, || read_urls(&program, &name))?,
+            None => read_urls(&program, &name)?,
         };
         let redactor = Redactor::new(credentials(
             &self.config()?,
@@ -356,6 +356,21 @@ impl Remote<'_> {
             .map(|line| self.redactor.redact_external_message(line, MAX_LINE_CHARS))
             .collect()
     }
+}
+
+/// Reads the URLs of a remote with the `git` program, which applies all of the user's configuration.
+fn read_urls(program: &GitProgram, name: &str) -> anyhow::Result<RemoteUrls> {
+    let read_lines = |args: &[&str]| {
+        program
+            .run_local(args)
+            .map(|output| output.lines().map(str::to_owned).collect())
+            .with_context(|| format!("failed to read the address of remote `{name}`"))
+    };
+
+    Ok(RemoteUrls {
+        fetch: read_lines(&["remote", "get-url", "--all", "--", name])?,
+        push: read_lines(&["remote", "get-url", "--push", "--all", "--", name])?,
+    })
 }
 
 /// Returns the secrets to redact, from remote URLs, configured HTTP headers and token variables.

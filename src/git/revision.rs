@@ -3,44 +3,18 @@
 //! A revision that does not exist is refused with a hint. One that cannot be read is an external
 //! failure.
 
+use std::sync::Arc;
+
 use anyhow::Context as _;
 use git2::{ErrorClass, ErrorCode, ObjectType, Oid};
 
-use super::branch::is_proposal_branch;
+use super::branch_name::is_proposal_branch;
+use super::commit_info::{Commit, CommitInfo};
 use super::error::git_error;
 use super::hints;
 use super::open::Repository;
 use crate::failure::{Failure, refused};
 use crate::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
-
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Commit {
-    /// The whole id, 40 hexadecimal digits.
-    pub id: String,
-    /// The first line of its message.
-    pub summary: String,
-}
-
-impl Commit {
-    /// Returns the first seven digits of the id.
-    pub fn short_id(&self) -> &str {
-        self.id.get(..7).unwrap_or(&self.id)
-    }
-
-    pub(super) fn from_raw(raw: &git2::Commit<'_>) -> Self {
-        let summary = raw.summary_bytes().map_or_default(String::from_utf8_lossy);
-        Self {
-            id: raw.id().to_string(),
-            summary: summary.into_owned(),
-        }
-    }
-
-    pub(super) fn oid(&self) -> anyhow::Result<Oid> {
-        Oid::from_str(&self.id)
-            .map_err(git_error)
-            .with_context(|| format!("failed to read commit id `{}`", self.id))
-    }
-}
 
 /// The commit that a change starts from, with its name.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -97,6 +71,16 @@ impl Repository {
             .find_commit(id)
             .map_err(git_error)
             .with_context(|| format!("failed to read commit `{id}`"))
+    }
+
+    pub(super) fn commit_info(&self, id: Oid) -> anyhow::Result<Arc<CommitInfo>> {
+        if let Some(info) = self.commits.borrow().get(&id) {
+            return Ok(Arc::clone(info));
+        }
+
+        let info = Arc::new(CommitInfo::from_raw(&self.read_commit(id)?));
+        self.commits.borrow_mut().insert(id, Arc::clone(&info));
+        Ok(info)
     }
 
     /// Resolves `rev` locally. Tries `REMOTE/rev` only if the name is unknown locally.

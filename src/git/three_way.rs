@@ -6,7 +6,7 @@ use git2::{MergeFileInput, MergeFileOptions};
 
 use super::error::git_error;
 use super::open::Repository;
-use super::tree::{REGULAR_FILE, TreeItem};
+use super::tree_item::{REGULAR_FILE, TreeItem};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum FileMerge {

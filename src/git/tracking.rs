@@ -8,10 +8,10 @@ use std::collections::BTreeSet;
 use anyhow::Context as _;
 use git2::{ErrorCode, Oid};
 
-use super::branch::incident_from_branch;
+use super::branch_name::incident_from_branch;
 use super::error::git_error;
-use super::history::is_unmodified_leeward_commit;
 use super::open::Repository;
+use super::trailers::is_unmodified_leeward_commit;
 
 impl Repository {
     /// Returns whether all commits in `tip` but not in `excluded` are unmodified commits of leeward

@@ -10,47 +10,15 @@ use anyhow::Context as _;
 use git2::Oid;
 
 use super::blob_cache::BlobCache;
+use super::commit_info::Commit;
 use super::error::git_error;
 use super::folder::{Folder, FolderCache};
 use super::open::Repository;
-use super::revision::Commit;
+use super::tree_item::{FOLDER, LINK, SUBMODULE, TreeItem};
 use crate::kustomize::files::{Entry, Files, ReadError};
 
-// The file types in a Git mode.
-const FILE_TYPE_MASK: i32 = 0o170_000;
-pub(super) const REGULAR_FILE: i32 = 0o100_000;
-pub(super) const FOLDER: i32 = 0o040_000;
-pub(super) const LINK: i32 = 0o120_000;
-pub(super) const SUBMODULE: i32 = 0o160_000;
-
-pub(super) const NEW_FILE_MODE: i32 = 0o100_644;
 /// No operating system creates a longer link target.
 const MAX_LINK_BYTES: usize = 4096;
-
-/// An entry of a Git tree without its name.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct TreeItem {
-    pub(super) id: Oid,
-    pub(super) mode: i32,
-}
-
-impl TreeItem {
-    pub(super) fn from_entry(entry: &git2::TreeEntry<'_>) -> Self {
-        Self {
-            id: entry.id(),
-            mode: entry.filemode_raw(),
-        }
-    }
-
-    /// Returns the mode without the permission bits.
-    pub(super) fn file_type(self) -> i32 {
-        self.mode & FILE_TYPE_MASK
-    }
-
-    pub(super) fn is_folder(self) -> bool {
-        self.file_type() == FOLDER
-    }
-}
 
 /// The files of a tree.
 pub struct Tree<'repo> {

@@ -7,10 +7,10 @@
 //! Each changed file is merged onto the new base in memory. A conflict is refused and left for the
 //! user to resolve.
 
+use super::commit_info::Commit;
 use super::diff::{TreePath, diff_trees, path_text, paths_overlap};
 use super::history::BranchHistory;
 use super::open::Repository;
-use super::revision::Commit;
 use super::three_way::FileMerge;
 use super::tree::Tree;
 use super::write::{TreeChanges, can_hold_file};

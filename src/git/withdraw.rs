@@ -8,15 +8,15 @@ use anyhow::Context as _;
 use git2::{BranchType, Oid};
 
 use super::backoff::retry_delay;
-use super::branch::incident_from_branch;
+use super::branch_name::incident_from_branch;
+use super::commit_info::Commit;
 use super::error::git_error;
 use super::hints;
-use super::history::is_unmodified_leeward_commit;
 use super::open::Repository;
 use super::publish::PUSH_ATTEMPTS;
 use super::push::{Attempt, PushOutcome, join_messages};
 use super::remote::Remote;
-use super::revision::Commit;
+use super::trailers::is_unmodified_leeward_commit;
 use crate::failure::{Failure, external, refused};
 use crate::suggestion::{Hint, SuggestedCommand};
 

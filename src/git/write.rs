@@ -11,7 +11,8 @@ use git2::Oid;
 use super::diff::TreePath;
 use super::error::git_error;
 use super::open::Repository;
-use super::tree::{FOLDER, LINK, NEW_FILE_MODE, SUBMODULE, Tree, TreeItem};
+use super::tree::Tree;
+use super::tree_item::{FOLDER, LINK, NEW_FILE_MODE, SUBMODULE, TreeItem};
 use crate::failure::refused;
 use crate::model::path::RepoPath;
 

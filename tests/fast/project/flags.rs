@@ -21,7 +21,7 @@ const FOREIGN_ARGUMENTS: &[(&str, &[&str])] = &[
     // helm
     ("drill/operator.rs", &["--repo"]),
     // git
-    ("git/remote_urls.rs", &["--all", "--push"]),
+    ("git/remote.rs", &["--all", "--push"]),
     // kustomize
     ("builder/program.rs", &["--load-restrictor"]),
     // sops and kubeseal
