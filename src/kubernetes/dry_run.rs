@@ -8,11 +8,12 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
+use super::ReadDetail;
+use super::api_server::ApiServer;
 use super::locate::{self, ObjectAddress};
 use super::read::classify_not_found;
 use super::response::{ApiResponse, not_an_api_server};
 use super::transport::{ApiRequest, Transport, run_concurrently};
-use super::{KubeClient, ReadDetail};
 use crate::model::live::{Absence, ErrorReason, RequestError};
 use crate::model::object::ObjectId;
 use crate::model::percent::encode_segment;
@@ -37,20 +38,20 @@ struct DryRunOutcome<'a> {
 }
 
 pub(super) async fn apply_all(
-    client: &KubeClient,
+    server: &ApiServer,
     requests: &[DryRunRequest],
 ) -> BTreeMap<ObjectId, Result<Value, RequestError>> {
-    client
+    server
         .discovery
         .fetch_unknown(
-            &client.transport,
+            &server.transport,
             requests.iter().map(|request| &request.id),
         )
         .await;
     let outcomes = run_concurrently(
         requests
             .iter()
-            .map(|request| locate_and_apply(client, request)),
+            .map(|request| locate_and_apply(server, request)),
     )
     .await;
 
@@ -62,10 +63,10 @@ pub(super) async fn apply_all(
     let versions = doubtful_outcomes
         .iter()
         .map(|outcome| outcome.request.id.api_version());
-    client.discovery.fetch(&client.transport, versions).await;
+    server.discovery.fetch(&server.transport, versions).await;
     let retries = doubtful_outcomes
         .into_iter()
-        .map(|outcome| locate_and_apply(client, outcome.request));
+        .map(|outcome| locate_and_apply(server, outcome.request));
     outcomes.extend(run_concurrently(retries).await);
 
     outcomes
@@ -74,12 +75,9 @@ pub(super) async fn apply_all(
         .collect()
 }
 
-async fn locate_and_apply<'a>(
-    client: &KubeClient,
-    request: &'a DryRunRequest,
-) -> DryRunOutcome<'a> {
-    let error = match locate::address_of(client, &request.id) {
-        Ok(Some(address)) => return apply(&client.transport, request, &address).await,
+async fn locate_and_apply<'a>(server: &ApiServer, request: &'a DryRunRequest) -> DryRunOutcome<'a> {
+    let error = match locate::address_of(server, &request.id) {
+        Ok(Some(address)) => return apply(&server.transport, request, &address).await,
         // The kind is not served, so the object cannot be applied.
         Ok(None) => RequestError {
             reason: ErrorReason::Rejected,

@@ -8,7 +8,7 @@ use std::sync::LazyLock;
 use kube::core::Status;
 use regex::Regex;
 
-use super::response::RequestLabel;
+use super::request_label::RequestLabel;
 use crate::model::live::{ErrorReason, RequestError};
 use crate::suggestion::{Flag, Subcommand, SuggestedCommand, placeholder};
 

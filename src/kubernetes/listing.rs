@@ -9,10 +9,11 @@
 use futures_util::{StreamExt as _, stream};
 use serde_json::Value;
 
-use super::KubeClient;
+use super::api_server::ApiServer;
 use super::discovery::ServedResource;
 use super::locate;
-use super::response::{self, ApiResponse, RequestLabel, not_an_api_server};
+use super::request_label::RequestLabel;
+use super::response::{self, ApiResponse, not_an_api_server};
 use super::transport::{ApiRequest, ConnectionLimiter, MAX_IN_FLIGHT, Transport};
 use crate::model::live::{ErrorReason, RequestError, ResourceScope};
 use crate::model::object::{ObjectId, api_version};
@@ -87,46 +88,46 @@ impl ListRequest {
 }
 
 /// Runs the requests concurrently and returns their results in the same order.
-pub(super) async fn list_all(client: &KubeClient, requests: &[ListRequest]) -> Vec<ListResult> {
+pub(super) async fn list_all(server: &ApiServer, requests: &[ListRequest]) -> Vec<ListResult> {
     let ids: Vec<ObjectId> = requests.iter().map(ListRequest::id).collect();
-    client
+    server
         .discovery
-        .fetch_unknown(&client.transport, ids.iter())
+        .fetch_unknown(&server.transport, ids.iter())
         .await;
 
     let limiter = ConnectionLimiter::new(requests.len());
     let reads = requests
         .iter()
         .zip(&ids)
-        .map(|(request, id)| limiter.run(list_one(client, request, id)));
+        .map(|(request, id)| limiter.run(list_one(server, request, id)));
     let outcomes: Vec<ListOutcome> = stream::iter(reads).buffered(MAX_IN_FLIGHT).collect().await;
 
     let doubtful_outcomes = ids
         .iter()
         .zip(&outcomes)
         .filter(|(_, outcome)| outcome.needs_discovery);
-    client
+    server
         .discovery
         .fetch(
-            &client.transport,
+            &server.transport,
             doubtful_outcomes.map(|(id, _)| id.api_version()),
         )
         .await;
 
     ids.iter()
         .zip(outcomes)
-        .map(|(id, outcome)| check_against_discovery(client, id, outcome))
+        .map(|(id, outcome)| check_against_discovery(server, id, outcome))
         .collect()
 }
 
 /// Reports a kind as absent only if discovery confirms that it is not served.
-fn check_against_discovery(client: &KubeClient, id: &ObjectId, outcome: ListOutcome) -> ListResult {
+fn check_against_discovery(server: &ApiServer, id: &ObjectId, outcome: ListOutcome) -> ListResult {
     if !outcome.needs_discovery {
         return outcome.result;
     }
 
     match outcome.result {
-        Err(_) if matches!(client.discovery.resource(id), Ok(None)) => Err(locate::not_served(id)),
+        Err(_) if matches!(server.discovery.resource(id), Ok(None)) => Err(locate::not_served(id)),
         // The list gave a 404, but discovery does not confirm it.
         Err(error) if error.reason == ErrorReason::Absent => Err(RequestError {
             reason: ErrorReason::CannotTell,
@@ -136,7 +137,7 @@ fn check_against_discovery(client: &KubeClient, id: &ObjectId, outcome: ListOutc
     }
 }
 
-async fn list_one(client: &KubeClient, request: &ListRequest, id: &ObjectId) -> ListOutcome {
+async fn list_one(server: &ApiServer, request: &ListRequest, id: &ObjectId) -> ListOutcome {
     let final_error = |error| ListOutcome {
         result: Err(error),
         needs_discovery: false,
@@ -152,7 +153,7 @@ async fn list_one(client: &KubeClient, request: &ListRequest, id: &ObjectId) -> 
         plural,
         scope,
         is_assumed,
-    } = match client.discovery.resource(id) {
+    } = match server.discovery.resource(id) {
         Ok(Some(resource)) => resource,
         Ok(None) => return final_error(locate::not_served(id)),
         Err(error) => return final_error(error),
@@ -165,7 +166,7 @@ async fn list_one(client: &KubeClient, request: &ListRequest, id: &ObjectId) -> 
     };
     let path = locate::collection_path(id, &plural, namespace.as_deref());
     let label = RequestLabel::new("list", locate::rbac_resource(id, &plural), namespace);
-    let result = fetch_all_pages(&client.transport, request, &path, &label).await;
+    let result = fetch_all_pages(&server.transport, request, &path, &label).await;
 
     let needs_discovery = match result.as_ref().map_err(|error| error.reason) {
         Err(ErrorReason::Absent) => true,

@@ -2,9 +2,10 @@
 
 use serde_json::{Map, Value, json};
 
+use super::ReadDetail;
+use super::api_server::ApiServer;
 use super::discovery::ServedResource;
-use super::response::RequestLabel;
-use super::{KubeClient, ReadDetail};
+use super::request_label::RequestLabel;
 use crate::model::live::{ErrorReason, RequestError, ResourceScope};
 use crate::model::object::ObjectId;
 use crate::model::percent::encode_segment;
@@ -117,7 +118,7 @@ fn mask_secret_values(applied: &str) -> String {
 
 /// Returns the address of an object, or `None` if its kind is not served.
 pub(super) fn address_of(
-    client: &KubeClient,
+    server: &ApiServer,
     id: &ObjectId,
 ) -> Result<Option<ObjectAddress>, RequestError> {
     if [&id.version, &id.kind, &id.name]
@@ -140,7 +141,7 @@ pub(super) fn address_of(
         plural,
         scope,
         is_assumed,
-    }) = client.discovery.resource(id)?
+    }) = server.discovery.resource(id)?
     else {
         return Ok(None);
     };

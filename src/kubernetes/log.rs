@@ -8,8 +8,9 @@ use std::collections::VecDeque;
 
 use futures_util::{StreamExt as _, stream};
 
-use super::response::{self, ApiResponse, RequestLabel, not_an_api_server};
-use super::transport::{ApiRequest, ConnectionLimiter, MAX_IN_FLIGHT, RawResponse, Transport};
+use super::request_label::RequestLabel;
+use super::response::{self, ApiResponse, RawResponse, not_an_api_server};
+use super::transport::{ApiRequest, ConnectionLimiter, MAX_IN_FLIGHT, Transport};
 use crate::model::live::{ErrorReason, RequestError};
 use crate::model::percent::encode_segment;
 

@@ -8,6 +8,7 @@
 //! This is the only module that uses `kube`. Its public methods block; async code stays inside.
 
 mod access;
+mod api_server;
 mod batch;
 mod config_error;
 mod discovery;
@@ -20,6 +21,8 @@ mod locate;
 mod log;
 mod port_forward;
 mod read;
+mod read_request;
+mod request_label;
 mod response;
 mod send_error;
 mod token;
@@ -41,37 +44,22 @@ use crate::model::port_forward::SiteAccess;
 use crate::redact::trace_sources;
 pub use access::KubeOptions;
 pub(crate) use access::is_in_pod;
+use api_server::ApiServer;
 use discovery::DiscoveryCache;
 pub use discovery::OpenApiDocuments;
 pub use dry_run::DryRunRequest;
 pub use listing::{ListRequest, ListResult};
 pub use log::{ContainerInstance, LogRequest};
 pub(crate) use port_forward::{ForwardError, PortForward, forwarded_services};
-use transport::Transport;
+pub use read_request::{ReadDetail, ReadRequest};
 pub use watch::WatchedObject;
 pub use write::CreateOutcome;
-
-/// How much of an object to read.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum ReadDetail {
-    Whole,
-    /// Only `apiVersion`, `kind` and `metadata`. The API server does not send the rest.
-    MetadataOnly,
-}
-
-/// An object to read.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ReadRequest {
-    pub id: ObjectId,
-    pub detail: ReadDetail,
-}
 
 /// A blocking client for one API server.
 pub struct KubeClient {
     /// `None` only during `drop`.
     runtime: Option<Runtime>,
-    transport: Transport,
-    discovery: DiscoveryCache,
+    server: ApiServer,
     /// The context and the server, for messages.
     description: String,
     context: Option<String>,
@@ -93,8 +81,10 @@ impl KubeClient {
                 context,
             }) => Ok(Self {
                 runtime: Some(runtime),
-                transport,
-                discovery: DiscoveryCache::default(),
+                server: ApiServer {
+                    transport,
+                    discovery: DiscoveryCache::default(),
+                },
                 description,
                 context,
                 site: options.site(),
@@ -109,16 +99,16 @@ impl KubeClient {
 
     /// Restarts the time limit, for callers that do other work between connecting and reading.
     pub fn restart_time_limit(&mut self) {
-        self.transport.restart_time_limit();
+        self.server.transport.restart_time_limit();
     }
 
     /// Sets the time limit for all further requests together, and starts it.
     pub fn set_time_limit(&mut self, time_limit: Duration) {
-        self.transport.set_time_limit(time_limit);
+        self.server.transport.set_time_limit(time_limit);
     }
 
     pub(crate) fn time_limit(&self) -> Duration {
-        self.transport.time_limit
+        self.server.transport.time_limit
     }
 
     /// Returns the kubeconfig context, or `None` for the service account of a pod.
@@ -138,19 +128,23 @@ impl KubeClient {
     /// Returns the scope of each object's kind, or `None` if discovery failed or the kind is not
     /// served.
     pub fn scopes(&self, ids: &[ObjectId]) -> BTreeMap<ObjectId, Option<ResourceScope>> {
-        self.block_on(self.discovery.fetch_unknown(&self.transport, ids.iter()));
+        self.block_on(
+            self.server
+                .discovery
+                .fetch_unknown(&self.server.transport, ids.iter()),
+        );
         self.cached_scopes(ids)
     }
 
     /// Like [`Self::scopes`], but sends no request.
     pub fn cached_scopes(&self, ids: &[ObjectId]) -> BTreeMap<ObjectId, Option<ResourceScope>> {
-        let scope = |id: &ObjectId| Some(self.discovery.resource(id).ok()??.scope);
+        let scope = |id: &ObjectId| Some(self.server.discovery.resource(id).ok()??.scope);
         ids.iter().map(|id| (id.clone(), scope(id))).collect()
     }
 
     /// Reads every object, each with its own result.
     pub fn read(&self, reads: &[ReadRequest]) -> BTreeMap<ObjectId, ReadResult> {
-        let results = self.block_on(read::read_all(self, reads));
+        let results = self.block_on(read::read_all(&self.server, reads));
         self.read_owners(results.values().filter_map(ReadResult::found));
         results
     }
@@ -162,8 +156,8 @@ impl KubeClient {
         api_versions: &[String],
     ) -> (BTreeMap<ObjectId, ReadResult>, OpenApiDocuments) {
         self.block_on(join(
-            read::read_all(self, reads),
-            discovery::fetch_openapi_documents(&self.transport, api_versions),
+            read::read_all(&self.server, reads),
+            discovery::fetch_openapi_documents(&self.server.transport, api_versions),
         ))
     }
 
@@ -174,7 +168,7 @@ impl KubeClient {
 
     /// Runs list requests concurrently and returns their results in the same order.
     pub fn list_all(&self, requests: &[ListRequest]) -> Vec<ListResult> {
-        let lists = self.block_on(listing::list_all(self, requests));
+        let lists = self.block_on(listing::list_all(&self.server, requests));
         self.read_owners(lists.iter().flatten().flatten());
         lists
     }
@@ -186,8 +180,8 @@ impl KubeClient {
         lists: &[ListRequest],
     ) -> (BTreeMap<ObjectId, ReadResult>, Vec<ListResult>) {
         let (results, lists) = self.block_on(join(
-            read::read_all(self, reads),
-            listing::list_all(self, lists),
+            read::read_all(&self.server, reads),
+            listing::list_all(&self.server, lists),
         ));
         let listed = lists.iter().flatten().flatten();
         self.read_owners(results.values().filter_map(ReadResult::found).chain(listed));
@@ -203,7 +197,7 @@ impl KubeClient {
                 detail: ReadDetail::Whole,
             };
             let requests: Vec<ReadRequest> = ids.iter().map(to_request).collect();
-            let results = self.block_on(read::read_all(self, &requests));
+            let results = self.block_on(read::read_all(&self.server, &requests));
             (results.into_iter())
                 .filter_map(|(id, result)| Some((id, result.found()?.clone())))
                 .collect()
@@ -212,7 +206,7 @@ impl KubeClient {
 
     /// Returns the last `limit_bytes` bytes of a log.
     pub fn log(&self, request: &LogRequest) -> Result<Vec<u8>, RequestError> {
-        self.block_on(log::read_tail(&self.transport, request))
+        self.block_on(log::read_tail(&self.server.transport, request))
     }
 
     /// Streams logs concurrently. `on_chunk` receives the index of the request and the next bytes
@@ -223,7 +217,7 @@ impl KubeClient {
         requests: &[LogRequest],
         on_chunk: &mut dyn FnMut(usize, &[u8]),
     ) -> Vec<Result<(), RequestError>> {
-        self.block_on(log::stream_all(&self.transport, requests, on_chunk))
+        self.block_on(log::stream_all(&self.server.transport, requests, on_chunk))
     }
 
     /// Returns each object as server-side apply would store it, without changing the cluster.
@@ -231,13 +225,13 @@ impl KubeClient {
         &self,
         requests: &[DryRunRequest],
     ) -> BTreeMap<ObjectId, Result<Value, RequestError>> {
-        self.block_on(dry_run::apply_all(self, requests))
+        self.block_on(dry_run::apply_all(&self.server, requests))
     }
 
     /// Reads the OpenAPI v3 documents of API versions (`pxc.percona.com/v1`, `v1`).
     pub fn openapi_documents(&self, api_versions: &[String]) -> OpenApiDocuments {
         self.block_on(discovery::fetch_openapi_documents(
-            &self.transport,
+            &self.server.transport,
             api_versions,
         ))
     }
@@ -245,7 +239,7 @@ impl KubeClient {
     /// Blocks until one of the objects changes, or for `max_wait`. Without permission to watch, it
     /// waits the full time.
     pub fn wait_for_change(&self, watched: &[WatchedObject], max_wait: Duration) {
-        self.block_on(watch::wait_for_change(self, watched, max_wait));
+        self.block_on(watch::wait_for_change(&self.server, watched, max_wait));
     }
 
     /// Creates an object unless one with its name exists.
@@ -254,7 +248,7 @@ impl KubeClient {
     /// Fails if the request does. After a broken connection, the object may have been created
     /// anyway.
     pub fn create(&self, id: &ObjectId, object: &Value) -> Result<CreateOutcome, RequestError> {
-        self.block_on(write::create(self, id, object))
+        self.block_on(write::create(&self.server, id, object))
     }
 
     /// Sets one annotation of an object.
@@ -270,17 +264,17 @@ impl KubeClient {
 
     /// Applies a merge patch. A `resourceVersion` in it that is outdated causes a conflict.
     pub(crate) fn patch(&self, id: &ObjectId, patch: &Value) -> Result<(), RequestError> {
-        self.block_on(write::patch(self, id, patch))
+        self.block_on(write::patch(&self.server, id, patch))
     }
 
     /// Deletes an object, if it exists. Another object with the same name causes a conflict.
     pub(crate) fn delete(&self, id: &ObjectId, uid: &str) -> Result<(), RequestError> {
-        self.block_on(write::delete(self, id, uid))
+        self.block_on(write::delete(&self.server, id, uid))
     }
 
     /// Returns the number of requests sent so far, including retries.
     pub fn request_count(&self) -> usize {
-        self.transport.request_count()
+        self.server.transport.request_count()
     }
 
     fn block_on<T>(&self, future: impl Future<Output = T>) -> T {

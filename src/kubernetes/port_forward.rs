@@ -22,7 +22,8 @@ use tokio::net::{UnixListener, UnixStream};
 use tokio::runtime::Runtime;
 use tokio::sync::oneshot;
 
-use super::response::{ApiResponse, RequestLabel};
+use super::request_label::RequestLabel;
+use super::response::ApiResponse;
 use super::transport::{ApiRequest, Transport};
 use super::{KubeOptions, access, is_in_pod};
 use crate::errors::to_external_failure;

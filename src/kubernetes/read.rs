@@ -12,10 +12,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use futures_util::future::join;
 use kube::core::response::StatusDetails;
 
+use super::api_server::ApiServer;
 use super::locate::{self, ObjectAddress};
 use super::response::{ApiResponse, not_an_api_server};
 use super::transport::{ApiRequest, ConnectionLimiter, Transport, run_concurrently};
-use super::{KubeClient, ReadDetail, ReadRequest, batch};
+use super::{ReadDetail, ReadRequest, batch};
 use crate::model::live::{Absence, ErrorReason, ReadResult, RequestError};
 use crate::model::object::ObjectId;
 use crate::model::percent::encode_segment;
@@ -40,24 +41,24 @@ struct ReadOutcome<'a> {
 }
 
 pub(super) async fn read_all(
-    client: &KubeClient,
+    server: &ApiServer,
     requests: &[ReadRequest],
 ) -> BTreeMap<ObjectId, ReadResult> {
-    client
+    server
         .discovery
         .fetch_unknown(
-            &client.transport,
+            &server.transport,
             requests.iter().map(|request| &request.id),
         )
         .await;
 
-    let outcomes = read_once(client, requests).await;
+    let outcomes = read_once(server, requests).await;
     let (doubtful_outcomes, mut outcomes): (Vec<_>, Vec<_>) = outcomes
         .into_iter()
         .partition(|outcome| outcome.needs_discovery);
-    outcomes.extend(retry_after_discovery(client, doubtful_outcomes).await);
+    outcomes.extend(retry_after_discovery(server, doubtful_outcomes).await);
 
-    let missing_namespaces = find_missing_namespaces(&client.transport, &outcomes).await;
+    let missing_namespaces = find_missing_namespaces(&server.transport, &outcomes).await;
     let mut results = BTreeMap::new();
     for outcome in outcomes {
         let result = match outcome.namespace_if_absent() {
@@ -73,11 +74,11 @@ pub(super) async fn read_all(
 }
 
 /// Reads each object from a batch or by name, without running discovery.
-async fn read_once<'a>(client: &KubeClient, requests: &'a [ReadRequest]) -> Vec<ReadOutcome<'a>> {
+async fn read_once<'a>(server: &ApiServer, requests: &'a [ReadRequest]) -> Vec<ReadOutcome<'a>> {
     let mut outcomes = Vec::new();
     let mut objects = Vec::new();
     for request in requests {
-        match locate::address_of(client, &request.id) {
+        match locate::address_of(server, &request.id) {
             Ok(Some(address)) => objects.push(ObjectToRead { request, address }),
             Ok(None) => outcomes.push(ReadOutcome::without_address(
                 request,
@@ -90,7 +91,7 @@ async fn read_once<'a>(client: &KubeClient, requests: &'a [ReadRequest]) -> Vec<
         }
     }
 
-    let transport = &client.transport;
+    let transport = &server.transport;
     let batches = batch::group(&objects);
     let (batched, unbatched): (Vec<_>, Vec<_>) = objects
         .iter()
@@ -136,20 +137,20 @@ async fn read_by_name<'a>(
 /// Runs discovery for the outcomes that need it, and reads an object again if its URL turns out to
 /// be different from the assumed one.
 async fn retry_after_discovery<'a>(
-    client: &KubeClient,
+    server: &ApiServer,
     doubtful_outcomes: Vec<ReadOutcome<'a>>,
 ) -> Vec<ReadOutcome<'a>> {
     let versions = doubtful_outcomes
         .iter()
         .map(|outcome| outcome.request.id.api_version());
-    client.discovery.fetch(&client.transport, versions).await;
+    server.discovery.fetch(&server.transport, versions).await;
 
     let mut outcomes = Vec::new();
     let mut retries = Vec::new();
     for previous in doubtful_outcomes {
         let request = previous.request;
         let assumed_path = previous.address.as_ref().map(|address| &address.path);
-        match locate::address_of(client, &request.id) {
+        match locate::address_of(server, &request.id) {
             Ok(Some(address)) if assumed_path.is_some_and(|path| *path != address.path) => {
                 retries.push(ObjectToRead { request, address });
             }
@@ -162,7 +163,7 @@ async fn retry_after_discovery<'a>(
         }
     }
 
-    outcomes.extend(read_by_name(&client.transport, retries).await);
+    outcomes.extend(read_by_name(&server.transport, retries).await);
     outcomes
 }
 

@@ -3,52 +3,26 @@
 //! A proxy can also return 404, so only a Kubernetes `Status` body shows that an object is absent.
 //! Server messages about Secrets are never quoted, because they can contain the Secret's values.
 
+use std::time::Duration;
+
 use kube::core::Status;
 use kube::core::response::{StatusCause, StatusDetails};
 use serde_json::Value;
 
 use super::forbidden;
-use super::transport::RawResponse;
+use super::request_label::RequestLabel;
 use crate::model::live::{ErrorReason, RequestError};
-use crate::redact::{Redactor, redact_quoted, secret_filter};
+use crate::redact::secret_filter;
 
-const MAX_MESSAGE_CHARS: usize = 600;
-
-/// Describes a request for use in error messages.
 #[derive(Debug, Clone)]
-pub(super) struct RequestLabel {
-    /// The RBAC verb.
-    pub(super) verb: &'static str,
-    /// `perconaxtradbclusters.pxc.percona.com`, or a path.
-    pub(super) resource: String,
-    pub(super) namespace: Option<String>,
-    /// Whether errors may include the server's message. False for Secrets.
-    pub(super) may_quote_server: bool,
-    /// Applied to all text that is taken from the response.
-    pub(super) redactor: Redactor,
-}
-
-impl RequestLabel {
-    pub(super) fn new(verb: &'static str, resource: String, namespace: Option<String>) -> Self {
-        Self {
-            verb,
-            resource,
-            namespace,
-            may_quote_server: true,
-            redactor: Redactor::default(),
-        }
-    }
-
-    /// Describes a GET of a non-resource path, such as `/apis`.
-    pub(super) fn path(path: &str) -> Self {
-        Self::new("get", path.to_owned(), None)
-    }
-
-    /// Redacts and shortens text from the response, for quoting it in an error.
-    fn sanitize(&self, text: &str) -> String {
-        self.redactor
-            .redact_to_single_line(&redact_quoted(text), MAX_MESSAGE_CHARS)
-    }
+pub(super) struct RawResponse {
+    /// HTTP status.
+    pub(super) code: u16,
+    /// The media type, without parameters.
+    pub(super) media_type: String,
+    pub(super) retry_after: Option<Duration>,
+    /// Empty if the body was streamed.
+    pub(super) body: Vec<u8>,
 }
 
 #[derive(Debug)]

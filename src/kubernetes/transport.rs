@@ -16,7 +16,8 @@ use tokio::sync::Semaphore;
 use tokio::time::{sleep, timeout, timeout_at};
 
 use super::access::KubeOptions;
-use super::response::{self, ApiResponse, RequestLabel};
+use super::request_label::RequestLabel;
+use super::response::{self, ApiResponse, RawResponse};
 use super::send_error::{self, SendError};
 use crate::backoff::Backoff;
 use crate::model::live::{ErrorReason, RequestError};
@@ -81,17 +82,6 @@ impl ApiRequest {
             ..Self::get(path)
         }
     }
-}
-
-#[derive(Debug, Clone)]
-pub(super) struct RawResponse {
-    /// HTTP status.
-    pub(super) code: u16,
-    /// The media type, without parameters.
-    pub(super) media_type: String,
-    pub(super) retry_after: Option<Duration>,
-    /// Empty if the body was streamed.
-    pub(super) body: Vec<u8>,
 }
 
 pub(super) struct Transport {

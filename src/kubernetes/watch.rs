@@ -12,7 +12,7 @@ use http_body_util::BodyExt as _;
 use serde_json::Value;
 use tokio::time::timeout;
 
-use super::KubeClient;
+use super::api_server::ApiServer;
 use super::locate;
 use super::transport::{ApiRequest, Transport};
 use crate::model::object::ObjectId;
@@ -41,13 +41,13 @@ impl WatchedObject {
 
 /// Returns when one of the objects changes, or after `max_wait`.
 pub(super) async fn wait_for_change(
-    client: &KubeClient,
+    server: &ApiServer,
     objects: &[WatchedObject],
     max_wait: Duration,
 ) {
     let _timer = tracing::info_span!("wait for a change", at_most = ?max_wait);
     let watches = objects.iter().filter_map(|watched| {
-        let address = locate::address_of(client, &watched.id).ok()??;
+        let address = locate::address_of(server, &watched.id).ok()??;
         let name = encode_segment(&watched.id.name);
         // Round up, so that the server does not end the watch before `max_wait`.
         let seconds = max_wait.as_secs() + 1;
@@ -58,7 +58,7 @@ pub(super) async fn wait_for_change(
             format!("watch=true&fieldSelector=metadata.name%3D{name}&timeoutSeconds={seconds}");
         let path = format!("{}?{query}", address.collection_path());
         Some(wait_for_event(
-            &client.transport,
+            &server.transport,
             ApiRequest {
                 allows_retry: false,
                 ..ApiRequest::get(path)

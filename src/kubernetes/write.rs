@@ -5,12 +5,13 @@
 
 use serde_json::{Value, json};
 
+use super::ReadDetail;
+use super::api_server::ApiServer;
 use super::dry_run::missing_namespace;
 use super::locate::{self, ObjectAddress};
 use super::read::classify_not_found;
 use super::response::{self, ApiResponse, not_an_api_server};
 use super::transport::ApiRequest;
-use super::{KubeClient, ReadDetail};
 use crate::model::live::{Absence, ErrorReason, RequestError};
 use crate::model::object::ObjectId;
 use crate::redact::Redactor;
@@ -26,17 +27,17 @@ pub enum CreateOutcome {
 }
 
 pub(super) async fn create(
-    client: &KubeClient,
+    server: &ApiServer,
     id: &ObjectId,
     object: &Value,
 ) -> Result<CreateOutcome, RequestError> {
-    let address = discover_address(client, id).await?;
+    let address = discover_address(server, id).await?;
     let path = format!("{}?fieldManager={FIELD_MANAGER}", address.collection_path());
     let request = ApiRequest {
         allows_retry: false,
         ..ApiRequest::with_body("POST", path, "application/json", object)
     };
-    let response = client.transport.send(&request).await?;
+    let response = server.transport.send(&request).await?;
 
     if response.code == 409
         && let Ok(status) = serde_json::from_slice::<Value>(&response.body)
@@ -68,18 +69,18 @@ pub(super) async fn create(
 }
 
 pub(super) async fn patch(
-    client: &KubeClient,
+    server: &ApiServer,
     id: &ObjectId,
     patch: &Value,
 ) -> Result<(), RequestError> {
-    let address = discover_address(client, id).await?;
+    let address = discover_address(server, id).await?;
     let path = format!("{}?fieldManager={FIELD_MANAGER}", address.path);
     let request = ApiRequest {
         allows_retry: false,
         ..ApiRequest::with_body("PATCH", path, "application/merge-patch+json", patch)
     };
 
-    match client
+    match server
         .transport
         .execute(&request, &address.label("patch", id, Redactor::default()))
         .await
@@ -95,18 +96,18 @@ pub(super) async fn patch(
 }
 
 pub(super) async fn delete(
-    client: &KubeClient,
+    server: &ApiServer,
     id: &ObjectId,
     uid: &str,
 ) -> Result<(), RequestError> {
-    let address = discover_address(client, id).await?;
+    let address = discover_address(server, id).await?;
     // By default, the pods of a Job would stay.
     let options = json!({"preconditions": {"uid": uid}, "propagationPolicy": "Background"});
     let request = ApiRequest {
         allows_retry: false,
         ..ApiRequest::with_body("DELETE", address.path.clone(), "application/json", &options)
     };
-    let response = client.transport.send(&request).await?;
+    let response = server.transport.send(&request).await?;
     // The body of a success is either the object or a `Status`.
     if matches!(response.code, 200 | 202) {
         return Ok(());
@@ -121,12 +122,12 @@ pub(super) async fn delete(
 
 /// Runs discovery even for known kinds, because a write should not rely on an assumed URL.
 async fn discover_address(
-    client: &KubeClient,
+    server: &ApiServer,
     id: &ObjectId,
 ) -> Result<ObjectAddress, RequestError> {
-    client
+    server
         .discovery
-        .fetch(&client.transport, [id.api_version()].into_iter())
+        .fetch(&server.transport, [id.api_version()].into_iter())
         .await;
-    locate::address_of(client, id)?.ok_or_else(|| locate::not_served(id))
+    locate::address_of(server, id)?.ok_or_else(|| locate::not_served(id))
 }

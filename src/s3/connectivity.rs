@@ -10,7 +10,7 @@ use futures_util::stream::FuturesUnordered;
 use tokio::net::TcpStream;
 use tokio::time::{sleep, timeout};
 
-use super::ProbeRecorder;
+use super::probe_recorder::ProbeRecorder;
 use super::resolver::ServiceResolver;
 use super::send::time_left;
 use crate::model::location::Endpoint;

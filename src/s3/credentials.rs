@@ -1,12 +1,11 @@
 //! S3 credentials from the environment, a file, or a Kubernetes Secret. Errors never contain their
 //! values.
 
-use base64::Engine as _;
 use secrecy::{ExposeSecret as _, SecretString};
 use serde_json::Value;
 
 use super::credentials_file;
-use super::sign::{is_header_safe, is_valid_secret_key};
+use super::key_text::{decode_base64, is_header_safe, is_valid_secret_key};
 use crate::failure::Failure;
 
 // The environment variables. The entries of the operator's Secrets have the same names.
@@ -112,16 +111,6 @@ impl S3Credentials {
         .flatten()
         .map(SecretString::expose_secret)
     }
-}
-
-/// Returns `None` unless `value` decodes to non-empty UTF-8.
-pub(super) fn decode_base64(value: &str) -> Option<String> {
-    let bytes = base64::engine::general_purpose::STANDARD
-        .decode(value)
-        .ok()?;
-    String::from_utf8(bytes)
-        .ok()
-        .filter(|text| !text.is_empty())
 }
 
 #[cfg(test)]

@@ -13,7 +13,7 @@ use reqwest::header::RETRY_AFTER;
 use super::ObjectSink;
 use super::bucket::Bucket;
 use super::client::Client;
-use super::dialect::Refusal;
+use super::dialect_search::Refusal;
 use super::exchange::describe_transport_error;
 use super::refusal::{ReadKind, refusal_error};
 use super::request::S3Request;

@@ -11,16 +11,16 @@ use reqwest::Url;
 
 use super::certificate::{self, CertificateInfo};
 use super::client::Client;
-use super::dialect::{Dialect, adapt_to_listing};
+use super::dialect::Dialect;
+use super::dialect_search::adapt_to_listing;
 use super::exchange::{Exchange, copy_list_error_to_head};
+use super::probe_recorder::ProbeRecorder;
 use super::request::RequestSigner;
 use super::request_kind::RequestKind;
 use super::response::ServerKind;
 use super::route::Route;
 use super::send::send;
-use super::{
-    ProbeRecorder, S3Credentials, S3Location, StorageProbe, TlsTrust, multipart, write_probe,
-};
+use super::{S3Credentials, S3Location, StorageProbe, TlsTrust, multipart, write_probe};
 use crate::failure::Failure;
 use crate::model::probe::ProbeFinding;
 

@@ -3,13 +3,14 @@
 //! An incomplete listing is always an error, because callers conclude from it that a backup is
 //! missing.
 
-use std::collections::{BTreeSet, HashSet};
+use std::collections::HashSet;
 use std::hash::{BuildHasher as _, Hash, RandomState};
 use std::ops::ControlFlow;
 
 use super::bucket::Bucket;
 use super::download::RangeBuffer;
-use super::list_page::{Cursor, ObjectPage, parse_page};
+use super::list_page::{Cursor, FolderListing, ObjectPage, parse_page};
+use super::list_query::ListQuery;
 use crate::model::live::{ErrorReason, RequestError};
 use crate::model::stored_object::StoredObject;
 
@@ -21,53 +22,12 @@ const MAX_PAGE_BYTES: usize = 8 * 1024 * 1024;
 /// The most objects and subfolders of one listing that are held in memory.
 const MAX_COLLECTED_ENTRIES: usize = 2_000_000;
 
-/// The direct children of a folder.
-#[derive(Debug, Default, PartialEq, Eq)]
-pub struct FolderListing {
-    pub objects: Vec<StoredObject>,
-    /// Complete keys, without the final slash.
-    pub subfolders: Vec<String>,
-    /// The objects in an archive's storage class. They keep it while a restored copy is readable.
-    #[doc(hidden)]
-    pub archived_keys: BTreeSet<String>,
-}
-
-/// The objects to list.
-#[derive(Clone, Copy, Default)]
-pub(crate) struct ListQuery<'a> {
-    pub(crate) prefix: &'a str,
-    /// Whether the keys in a subfolder become one entry.
-    pub(crate) is_one_level: bool,
-    /// Selects only the keys that sort after this one.
-    pub(crate) after: Option<&'a str>,
-    /// Selects only the keys that sort before this one.
-    pub(crate) before: Option<&'a str>,
-}
-
 /// Notices a listing that would never end.
 #[derive(Default)]
 struct LoopGuard {
     hasher: RandomState,
     seen: HashSet<u64>,
     empty_pages: usize,
-}
-
-impl<'a> ListQuery<'a> {
-    /// Selects all objects whose keys start with `prefix`.
-    pub(crate) fn below(prefix: &'a str) -> Self {
-        Self {
-            prefix,
-            ..Self::default()
-        }
-    }
-
-    fn starts_after(&self, key: &str) -> bool {
-        self.after.is_some_and(|start| key <= start)
-    }
-
-    fn ends_before(&self, key: &str) -> bool {
-        self.before.is_some_and(|end| key >= end)
-    }
 }
 
 impl Bucket {

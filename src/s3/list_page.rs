@@ -4,12 +4,22 @@ use std::collections::BTreeSet;
 
 use quick_xml::events::Event;
 
-use super::FolderListing;
 use super::xml::XmlReader;
 use crate::model::stored_object::{Md5Digest, StoredObject};
 
 /// An object in one of these storage classes cannot be read until it is restored from the archive.
 pub(super) const ARCHIVE_CLASSES: [&str; 2] = ["GLACIER", "DEEP_ARCHIVE"];
+
+/// The direct children of a folder.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub struct FolderListing {
+    pub objects: Vec<StoredObject>,
+    /// Complete keys, without the final slash.
+    pub subfolders: Vec<String>,
+    /// The objects in an archive's storage class. They keep it while a restored copy is readable.
+    #[doc(hidden)]
+    pub archived_keys: BTreeSet<String>,
+}
 
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct ObjectPage {

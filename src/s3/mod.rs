@@ -14,17 +14,21 @@ mod connectivity;
 mod credentials;
 mod credentials_file;
 mod dialect;
+mod dialect_search;
 mod download;
 mod exchange;
 mod fetch;
 mod http_probe;
+mod key_text;
 mod lifecycle;
 mod list;
 mod list_page;
+mod list_query;
 mod location;
 mod multipart;
 mod permissions;
 mod policy;
+mod probe_recorder;
 mod proxy;
 mod refusal;
 mod request;
@@ -32,9 +36,11 @@ mod request_kind;
 mod resolver;
 mod response;
 mod route;
+mod runtime;
 mod send;
 mod sign;
 mod stalled;
+mod storage_probe;
 mod tls;
 mod versions;
 mod write_probe;
@@ -44,46 +50,26 @@ use std::time::{Duration, Instant};
 
 use jiff::Timestamp;
 
-use crate::failure::{Failure, external};
+use crate::failure::Failure;
 use crate::model::probe::{ProbeFinding, ProbeLog};
 use crate::parallel;
-use exchange::Exchange;
+use probe_recorder::ProbeRecorder;
 use route::{Route, RouteError};
+use runtime::block_on;
 use send::time_left;
 
 pub use admin::{Account, MinioAdmin, is_access_key_rejected};
 pub use bucket::{Bucket, TimeLimits};
 pub use credentials::S3Credentials;
 pub use download::{ObjectSink, object_too_large};
-pub use list::FolderListing;
-pub(crate) use list::ListQuery;
+pub use list_page::FolderListing;
+pub(crate) use list_query::ListQuery;
 pub use location::{AddressingStyle, S3Location, TlsTrust, UnsupportedStorage};
 pub use permissions::{OperationTest, PermissionReport, test_permissions};
 pub use policy::backup_policy;
 pub(crate) use sign::hex;
 pub(crate) use stalled::StalledServers;
-
-/// The settings for probing one location.
-#[derive(Debug, Clone)]
-pub struct StorageProbe {
-    pub location: S3Location,
-    /// The credentials, or the reason why there are none. Permissions are only tested with
-    /// credentials.
-    pub keys: Result<S3Credentials, String>,
-    /// The name of a test object to write, read and delete under the prefix. With `None`, nothing
-    /// is written.
-    pub test_object: Option<String>,
-    /// Whether the location is a candidate for a new storage. Adds `ListObjects` (v1) and a
-    /// multipart upload.
-    pub is_new_target: bool,
-}
-
-/// Returns a random name for [`StorageProbe::test_object`].
-pub fn test_object_name() -> Result<String, Failure> {
-    let random = getrandom::u64()
-        .map_err(|error| external(format!("no random name for the test object: {error}")))?;
-    Ok(format!("leeward-probe-{random:016x}"))
-}
+pub use storage_probe::{StorageProbe, test_object_name};
 
 /// Probes all locations in parallel and returns one log for each, within `timeout`.
 ///
@@ -99,63 +85,6 @@ pub fn probe(
     parallel::map_on_threads(requests.len(), requests, |request| {
         block_on(probe_location(request, deadline, now))?
     })
-}
-
-/// Collects the log of a probe and a short summary of each step.
-#[derive(Debug, Default)]
-struct ProbeRecorder {
-    log: ProbeLog,
-    summaries: Vec<String>,
-}
-
-impl ProbeRecorder {
-    fn add_summary(&mut self, summary: impl Into<String>) {
-        self.summaries.push(summary.into());
-    }
-
-    fn add_exchange(&mut self, exchange: &Exchange, location: &S3Location) {
-        if let Some(cause) = &exchange.proxy_failure {
-            return self.add_proxy_failure(cause);
-        }
-        self.log.add_result(&exchange.to_result(location));
-        self.add_summary(exchange.summary().unwrap_or_default());
-    }
-
-    /// Records the first failure that a proxy or a forward may have caused. `diagnose` finds no cause in it.
-    fn add_proxy_failure(&mut self, cause: &str) {
-        if self.log.contains(ProbeFinding::ProxyFailed) {
-            return;
-        }
-
-        self.log.push_finding(ProbeFinding::ProxyFailed, cause);
-        self.add_summary(format!("storage not reached ({cause})"));
-        if let Some(hint) = &self.log.proxy_hint {
-            self.add_summary(format!("try `{hint}`"));
-        }
-    }
-
-    /// Returns the log, with the summaries as its last line.
-    fn finish(mut self) -> ProbeLog {
-        self.log
-            .push_finding(ProbeFinding::Summary, &self.summaries.join("; "));
-        self.log
-    }
-}
-
-fn new_runtime() -> Result<tokio::runtime::Runtime, Failure> {
-    tokio::runtime::Builder::new_current_thread()
-        .enable_all()
-        .build()
-        .map_err(|error| external(format!("no runtime to ask a storage: {error}")))
-}
-
-/// Runs a future on a temporary runtime.
-fn block_on<T>(task: impl Future<Output = T>) -> Result<T, Failure> {
-    let runtime = new_runtime()?;
-    let output = runtime.block_on(task);
-    // Dropping the runtime would wait for a DNS lookup that hangs.
-    runtime.shutdown_background();
-    Ok(output)
 }
 
 async fn probe_location(

@@ -5,9 +5,9 @@
 
 use std::time::Instant;
 
-use super::ProbeRecorder;
 use super::client::Client;
 use super::exchange::Exchange;
+use super::probe_recorder::ProbeRecorder;
 use super::request::RequestSigner;
 use super::send::send;
 use super::write_probe::delete_object;

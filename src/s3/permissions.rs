@@ -9,13 +9,14 @@ use futures_util::{StreamExt as _, stream};
 use jiff::Timestamp;
 
 use super::client::Client;
-use super::dialect::adapt_to_listing;
+use super::dialect_search::adapt_to_listing;
 use super::exchange::Exchange;
 use super::request::RequestSigner;
 use super::request_kind::RequestKind;
 use super::route::Route;
+use super::runtime::block_on;
 use super::send::{send, time_left};
-use super::{ListQuery, S3Credentials, S3Location, block_on};
+use super::{ListQuery, S3Credentials, S3Location};
 use crate::failure::Failure;
 use crate::model::permission::Permission;
 

@@ -109,15 +109,6 @@ pub(super) fn sign_request(
     (headers, signature)
 }
 
-pub(super) fn is_header_safe(text: &str) -> bool {
-    text.bytes().all(|byte| byte.is_ascii_graphic())
-}
-
-/// A secret key is never sent, so it can have spaces between its words.
-pub(super) fn is_valid_secret_key(text: &str) -> bool {
-    text.trim() == text && text.split(' ').all(is_header_safe)
-}
-
 /// Returns a header value that `Debug` output hides.
 fn sensitive_header(text: &str) -> HeaderValue {
     let mut value =
@@ -196,13 +187,6 @@ mod tests {
         assert_eq!(headers["x-amz-security-token"], "sesame+/=");
         let names = "SignedHeaders=host;x-amz-content-sha256;x-amz-date;x-amz-security-token,";
         assert!(headers[AUTHORIZATION].to_str().unwrap().contains(names));
-    }
-
-    #[test]
-    fn only_printable_ascii_is_safe_in_a_header() {
-        assert!(is_header_safe("a+/="));
-        assert!(!is_header_safe("a\nb"));
-        assert!(!is_header_safe("ä"));
     }
 
     #[test]

@@ -4,12 +4,13 @@
 
 use std::time::Instant;
 
+use super::S3Location;
 use super::client::Client;
 use super::exchange::Exchange;
+use super::probe_recorder::ProbeRecorder;
 use super::request::RequestSigner;
 use super::response::S3Response;
 use super::send::{send, send_and_read, time_left};
-use super::{ProbeRecorder, S3Location};
 use crate::model::probe::ProbeFinding;
 
 const BODY: &str = "Written by `leeward diagnose --write-probe`, which removes it at once; it may be deleted at any time.\n";

@@ -19,9 +19,10 @@ use crate::s3::request::{RequestSigner, S3Request};
 use crate::s3::request_kind::RequestKind;
 use crate::s3::response::S3Response;
 use crate::s3::route::{Route, RouteError};
+use crate::s3::runtime::block_on;
 use crate::s3::send::{send_and_read, time_left};
 use crate::s3::sign::canonical_query;
-use crate::s3::{S3Credentials, S3Location, block_on};
+use crate::s3::{S3Credentials, S3Location};
 use crate::suggestion::{Flag, Hint, placeholder};
 
 const MAX_RESPONSE_BYTES: usize = 1024 * 1024;

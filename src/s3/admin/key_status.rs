@@ -11,8 +11,9 @@ use super::api::{new_client, require_response, setup_error};
 use crate::model::live::{ErrorReason, RequestError};
 use crate::s3::request::{RequestSigner, S3Request};
 use crate::s3::request_kind::RequestKind;
+use crate::s3::runtime::block_on;
 use crate::s3::send::send;
-use crate::s3::{S3Credentials, S3Location, block_on};
+use crate::s3::{S3Credentials, S3Location};
 
 /// Returns whether the server rejects an access key. The secret key is not needed.
 ///

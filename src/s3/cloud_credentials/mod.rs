@@ -21,7 +21,8 @@ use aws_credential_types::Credentials;
 use aws_credential_types::provider::ProvideCredentials as _;
 use aws_credential_types::provider::error::CredentialsError;
 
-use super::{S3Credentials, block_on};
+use super::S3Credentials;
+use super::runtime::block_on;
 use crate::failure::{Failure, external, refused};
 use crate::redact::redact_lines;
 use transport::Transport;

@@ -13,12 +13,12 @@ mod shell;
 mod table;
 mod validation;
 
-use super::credentials::decode_base64;
+use super::key_text::decode_base64;
 use crate::failure::{Failure, refused};
 use alias_list::parse_alias_list;
 use assignments::parse_assignments;
 use documents::parse_json_or_yaml;
-use profile::{Profile, Setting, key_names, lines_naming};
+use profile::{Keys, Profile, Setting, key_names, lines_naming};
 use table::parse_csv;
 use validation::{describe_position, validate};
 
@@ -32,13 +32,6 @@ const INDIRECT_KEY_SETTINGS: [&str; 4] = [
     "sso_session",
     "sso_start_url",
 ];
-
-pub(super) struct Keys<T = String> {
-    pub(super) access_key: T,
-    pub(super) secret_key: T,
-    /// The session token.
-    pub(super) token: Option<T>,
-}
 
 /// A profile that has keys.
 struct Account {

@@ -2,8 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use super::Keys;
-
 /// Replaces text whose real value is unknown, such as a shell expansion or an encrypted value.
 pub(super) const NOT_LITERAL: &str = "\0";
 /// Replaces text that can be read in more than one way.
@@ -165,4 +163,11 @@ fn normalize(name: &str) -> String {
         .filter(char::is_ascii_alphanumeric)
         .map(|c| c.to_ascii_lowercase())
         .collect()
+}
+
+pub(in crate::s3) struct Keys<T = String> {
+    pub(in crate::s3) access_key: T,
+    pub(in crate::s3) secret_key: T,
+    /// The session token.
+    pub(in crate::s3) token: Option<T>,
 }

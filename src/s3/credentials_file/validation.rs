@@ -4,10 +4,9 @@ use std::sync::LazyLock;
 
 use regex::Regex;
 
-use super::Keys;
-use super::profile::{NOT_BASE64, NOT_LITERAL, Setting, UNCLEAR, lines_naming};
+use super::profile::{Keys, NOT_BASE64, NOT_LITERAL, Setting, UNCLEAR, lines_naming};
 use crate::failure::{Failure, refused};
-use crate::s3::sign::{is_header_safe, is_valid_secret_key};
+use crate::s3::key_text::{is_header_safe, is_valid_secret_key};
 
 const MAX_LISTED_LINES: usize = 9;
 

@@ -1,0 +1,31 @@
+//! Selects the objects of a listing by their prefix and by a range of keys.
+
+/// The objects to list.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct ListQuery<'a> {
+    pub(crate) prefix: &'a str,
+    /// Whether the keys in a subfolder become one entry.
+    pub(crate) is_one_level: bool,
+    /// Selects only the keys that sort after this one.
+    pub(crate) after: Option<&'a str>,
+    /// Selects only the keys that sort before this one.
+    pub(crate) before: Option<&'a str>,
+}
+
+impl<'a> ListQuery<'a> {
+    /// Selects all objects whose keys start with `prefix`.
+    pub(crate) fn below(prefix: &'a str) -> Self {
+        Self {
+            prefix,
+            ..Self::default()
+        }
+    }
+
+    pub(super) fn starts_after(&self, key: &str) -> bool {
+        self.after.is_some_and(|start| key <= start)
+    }
+
+    pub(super) fn ends_before(&self, key: &str) -> bool {
+        self.before.is_some_and(|end| key >= end)
+    }
+}
