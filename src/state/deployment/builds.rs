@@ -5,6 +5,7 @@
 
 use std::sync::Arc;
 
+use super::build_cache::{BuildKey, CachedBuild};
 use super::roots::{build_cluster_manifests, build_deployed_root};
 use super::{Deployment, read_clusters};
 use crate::builder::{BuildOutput, Builder};
@@ -12,53 +13,8 @@ use crate::discovery::{BuildSettings, Controller, Root};
 use crate::errors::{borrow_result, with_hint};
 use crate::failure::{FailureKind, kind_of};
 use crate::kustomize::restrict::Restrictor;
-use crate::memo::Memo;
 use crate::model::cluster::Cluster;
-use crate::model::path::RepoPath;
 use crate::redact::secret_filter;
-
-/// The builds by their source and by the key of their owner's settings.
-pub(super) type BuildCache = Memo<(BuildKey, String), CachedBuild>;
-
-/// Everything besides the commit and the owner that the output of a build depends on.
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum BuildKey {
-    Kustomization {
-        path: RepoPath,
-        is_restricted: bool,
-    },
-    ValuesFile(RepoPath),
-    PlainFolder {
-        path: RepoPath,
-        manifests: Vec<RepoPath>,
-    },
-}
-
-impl BuildKey {
-    /// `manifests` are the files to build if the root is a plain folder.
-    fn new(root: &Root, manifests: &[RepoPath]) -> Self {
-        let path = root.path.clone();
-        if root.is_plain() {
-            Self::PlainFolder {
-                path,
-                manifests: manifests.to_vec(),
-            }
-        } else if root.is_values_file() {
-            Self::ValuesFile(path)
-        } else {
-            Self::Kustomization {
-                path,
-                is_restricted: root.restrictor != Restrictor::None,
-            }
-        }
-    }
-}
-
-pub(super) struct CachedBuild {
-    output: anyhow::Result<Arc<BuildOutput>>,
-    /// Has the notes of this build alone.
-    builder: Builder,
-}
 
 impl Deployment {
     /// Builds as much of a root as its clusters depend on.

@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use super::{BrokenRoot, Deployment, RootResults, cached};
+use super::{BrokenRoot, BuiltFleet, Deployment, RootResults, cached};
 use crate::discovery::{Inventory, Root};
 use crate::fleet::Fleet;
 use crate::model::cluster::Cluster;
@@ -16,11 +16,6 @@ use crate::state::unread::UnreadSource;
 pub(crate) struct SurveyedFleet {
     pub(crate) fleet: Arc<Fleet>,
     pub(crate) unread: Vec<UnreadSource>,
-}
-
-pub(super) struct BuiltFleet {
-    fleet: Arc<Fleet>,
-    broken_roots: Vec<BrokenRoot>,
 }
 
 impl Deployment {

@@ -2,7 +2,9 @@
 //!
 //! A *root* is a folder or a file of Helm values that Flux or Argo CD deploys.
 
+mod build_cache;
 mod builds;
+mod cluster_set;
 mod clusters;
 mod fleet;
 mod former_ids;
@@ -14,16 +16,18 @@ mod roots;
 mod unread;
 
 use std::borrow::Cow;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, OnceLock};
 
 use super::config::read_committed_config;
 use super::shared_repository::SharedRepository;
 use crate::builder::{Builder, list_chart_entries};
+use crate::compatibility::DeclaredOperator;
 use crate::discovery::{
     self, Deployers, FormerRoot, IncidentFile, IndexedTree, Inventory, LiveApplications, Root,
 };
 use crate::errors::borrow_result;
+use crate::fleet::Fleet;
 use crate::git::{Base, Repository, Tree};
 use crate::kustomize::files::Entry;
 use crate::memo::Memo;
@@ -32,14 +36,12 @@ use crate::model::former_ids::FormerIds;
 use crate::model::incident::FoundIncident;
 use crate::model::path::RepoPath;
 use crate::parallel;
-use builds::BuildCache;
-use fleet::BuiltFleet;
-use operators::DeclaredOperators;
+use build_cache::BuildCache;
 
 pub(crate) use builds::apply_flux_changes;
 pub(crate) use builds::may_be_restricted;
-pub(crate) use clusters::ClusterSet;
-pub use clusters::select_one_cluster;
+pub(crate) use cluster_set::ClusterSet;
+pub use cluster_set::select_one_cluster;
 pub(crate) use fleet::{SurveyedFleet, collect_fleet};
 pub use operator_rules::resolve_operator_rules;
 pub use read_clusters::read_clusters;
@@ -55,6 +57,15 @@ const MIN_FILES_TO_READ_AHEAD: usize = 2000;
 
 /// A value that is read on first use. A failed read is not repeated.
 type Cached<T> = OnceLock<anyhow::Result<T>>;
+
+/// The clusters of all roots that build, and the roots that do not.
+struct BuiltFleet {
+    fleet: Arc<Fleet>,
+    broken_roots: Vec<BrokenRoot>,
+}
+
+/// The operator for each root with a cluster.
+type DeclaredOperators = BTreeMap<RepoPath, DeclaredOperator>;
 
 /// One commit. Each of its parts is read at most once, and never changes.
 pub(crate) struct Deployment {

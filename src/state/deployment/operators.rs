@@ -2,16 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use super::{Deployment, cached};
+use super::{DeclaredOperators, Deployment, cached};
 use crate::compatibility::{DeclaredOperator, may_declare_operator};
 use crate::discovery::{self, Root};
 use crate::integrity::RestoreVersions;
 use crate::model::cluster::ClusterId;
 use crate::model::path::RepoPath;
 use crate::model::version::Version;
-
-/// The operator for each root with a cluster.
-pub(super) type DeclaredOperators = BTreeMap<RepoPath, DeclaredOperator>;
 
 impl Deployment {
     /// Returns the operator that `root` deploys itself, or that another root deploys to its site.

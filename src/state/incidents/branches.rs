@@ -11,9 +11,9 @@ use std::sync::OnceLock;
 use anyhow::Context as _;
 use jiff::Timestamp;
 
+use super::closed::read_removed_ids;
 use super::files::{is_in_overlay_of, read_stage};
 use super::is_overlay_folder;
-use super::search::read_removed_ids;
 use crate::git::{Base, ChangeStatus, Commit, Repository, Tree};
 use crate::kustomize::files::{Entry, Files as _};
 use crate::model::cluster::ClusterId;

@@ -36,7 +36,7 @@ pub use bounds::{BackupBounds, find_backup_bounds};
 pub(crate) use branches::IncidentBranches;
 pub(crate) use branches::{branch_name, incident_id_of, parse_branch_name};
 pub(crate) use by_cluster::IncidentsByCluster;
-pub(crate) use closed::read_closed_incidents;
+pub(crate) use closed::{REMOVAL_SEARCH_PERIOD, read_closed_incidents, read_removed_ids};
 pub use files::is_overlay_folder;
 pub(crate) use files::{file_history_command, read_overlays};
 pub(crate) use list::IncidentList;
@@ -45,7 +45,6 @@ pub(crate) use overlays::read_unmerged_records;
 pub(crate) use proposal::{ClusterScope, Proposal, Proposals};
 pub(crate) use query::ProposalQuery;
 pub(crate) use record::{IncidentRecord, ProposedBranch};
-pub(crate) use search::{REMOVAL_SEARCH_PERIOD, read_removed_ids};
 pub(crate) use stages::IncidentStages;
 
 /// The incidents that one commit has merged, and those that leeward's branches propose for it.

@@ -9,13 +9,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use jiff::{SignedDuration, Timestamp};
 
 use super::branches::{IncidentBranches, branch_name, incident_id_of};
+use super::closed::list_removed_files;
 use super::files::{INCIDENT_FILE, read_overlays, read_stage};
 use super::history::{OverlayHistory, StageRevert, describe_commit};
 use super::open_branch::OpenBranch;
 use super::record::{IncidentRecord, ProposedBranch, RecordKey};
 use super::{Incidents, describe_misplaced, is_overlay_folder};
 use crate::discovery::{self, IncidentFile};
-use crate::git::{Base, ChangeStatus, DeletedFile, Repository};
+use crate::git::{Base, ChangeStatus, Repository};
 use crate::lifecycle::has_resume_stage;
 use crate::model::finding::Finding;
 use crate::model::incident::{FoundIncident, Incident, Stage};
@@ -25,9 +26,6 @@ use crate::state::Deployment;
 
 /// A branch without a new commit for this long counts as abandoned.
 const ABANDONED_AFTER: SignedDuration = SignedDuration::from_hours(7 * 24);
-
-/// How far back the history is searched for removed incidents.
-pub(crate) const REMOVAL_SEARCH_PERIOD: SignedDuration = SignedDuration::from_hours(30 * 24);
 
 pub(super) struct IncidentSearch<'a> {
     deployment: &'a Deployment,
@@ -422,30 +420,6 @@ fn clear_settled_reverts(removed: &mut [IncidentRecord]) {
             record.before_revert = None;
         }
     }
-}
-
-fn list_removed_files(
-    repository: &Repository,
-    base: &Base,
-    now: Timestamp,
-) -> anyhow::Result<Vec<DeletedFile>> {
-    let since = now
-        .checked_sub(REMOVAL_SEARCH_PERIOD)
-        .unwrap_or(Timestamp::MIN);
-    repository.deleted_files(&base.commit, INCIDENT_FILE, since)
-}
-
-/// Returns the ids of the incidents that were recently removed from the base.
-pub(crate) fn read_removed_ids(
-    repository: &Repository,
-    base: &Base,
-    now: Timestamp,
-) -> anyhow::Result<BTreeSet<String>> {
-    let files = list_removed_files(repository, base, now)?;
-    let incidents = files
-        .iter()
-        .filter_map(|file| Incident::from_bytes(&file.bytes));
-    Ok(incidents.map(|incident| incident.id).collect())
 }
 
 /// Returns whether there already is a record at `stage` or a later one.

@@ -1,0 +1,52 @@
+//! The cache of a commit's builds, and the key that tells which builds are the same.
+
+use std::sync::Arc;
+
+use crate::builder::{BuildOutput, Builder};
+use crate::discovery::Root;
+use crate::kustomize::restrict::Restrictor;
+use crate::memo::Memo;
+use crate::model::path::RepoPath;
+
+/// The builds by their source and by the key of their owner's settings.
+pub(super) type BuildCache = Memo<(BuildKey, String), CachedBuild>;
+
+/// Everything besides the commit and the owner that the output of a build depends on.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum BuildKey {
+    Kustomization {
+        path: RepoPath,
+        is_restricted: bool,
+    },
+    ValuesFile(RepoPath),
+    PlainFolder {
+        path: RepoPath,
+        manifests: Vec<RepoPath>,
+    },
+}
+
+impl BuildKey {
+    /// `manifests` are the files to build if the root is a plain folder.
+    pub(super) fn new(root: &Root, manifests: &[RepoPath]) -> Self {
+        let path = root.path.clone();
+        if root.is_plain() {
+            Self::PlainFolder {
+                path,
+                manifests: manifests.to_vec(),
+            }
+        } else if root.is_values_file() {
+            Self::ValuesFile(path)
+        } else {
+            Self::Kustomization {
+                path,
+                is_restricted: root.restrictor != Restrictor::None,
+            }
+        }
+    }
+}
+
+pub(super) struct CachedBuild {
+    pub(super) output: anyhow::Result<Arc<BuildOutput>>,
+    /// Has the notes of this build alone.
+    pub(super) builder: Builder,
+}
