@@ -9,6 +9,7 @@ mod copy;
 mod copy_check;
 mod deletions;
 mod local_endpoints;
+mod request;
 mod target;
 pub(crate) mod verify;
 
@@ -20,14 +21,13 @@ use jiff::Timestamp;
 use crate::backups::{RetainedBackup, list_retained};
 use crate::failure::{Failure, external, refused};
 use crate::integrity::StoredBackup;
-use crate::kubernetes::KubeOptions;
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::live::RequestError;
 use crate::model::name::closest_name;
 use crate::model::observed::BackupObject;
 use crate::report::{BackupsReport, RetainedBackupReport, StorageSummary};
+use crate::state::Workspace;
 use crate::state::sites::{BackupCache, ClusterStorages, ConnectedCluster, LiveCluster};
-use crate::state::{RepositoryOptions, Workspace};
 use crate::suggestion::{ArgumentValue, Flag, Hint, Subcommand, SuggestedCommand};
 use crate::verify::BackupDestination;
 use crate::workflow::shared::integrity::{BackupChecker, CheckOptions, StorageKeys};
@@ -35,26 +35,7 @@ use deletions::Deletions;
 use local_endpoints::LocalEndpoints;
 
 pub(crate) use all::{AllOutcome, run_all};
-
-#[derive(Clone)]
-pub(crate) struct BackupsRequest {
-    /// `None` selects the only cluster.
-    pub(crate) cluster: Option<String>,
-    /// Limits the report or the script to these storages, unless it is empty.
-    pub(crate) storages: Vec<String>,
-    /// The storage or target for which to generate a copy script.
-    pub(crate) copy_to: Option<String>,
-    /// Set to print the deletion script. It has the Backups that the user gives up before their time.
-    pub(crate) delete_script: Option<Vec<String>>,
-    /// For a copy: the addresses at which this machine reaches storages, as `[STORAGE=]URL`.
-    pub(crate) endpoints: Vec<String>,
-    /// Whether to use the keys in the cluster's Secrets, to measure the size of each backup or to
-    /// check the sources of a copy.
-    pub(crate) reads_secrets: bool,
-    /// Its time limit also applies to each response of a storage.
-    pub(crate) access: KubeOptions,
-    pub(crate) repository: RepositoryOptions,
-}
+pub(crate) use request::BackupsRequest;
 
 pub(crate) struct BackupsOutcome {
     pub(crate) report: BackupsReport,

@@ -1,135 +1,23 @@
 //! Connects to the site of one cluster, and combines both answers into its entry of the report.
 
-use std::collections::BTreeSet;
-use std::sync::Arc;
-
+use super::checker::Checker;
 use super::failover::FailoverCheck;
-use super::new_keys::KeyResults;
+use super::read_cluster::ReadCluster;
 use super::restore_rehearsal::rehearse_live;
-use super::versions::{Operator, SiteVersions};
-use super::{CheckRequest, restore, warnings};
-use crate::errors::to_external_failure;
+use super::versions::Operator;
+use super::{restore, warnings};
 use crate::integrity::{RestoreVersions, Unchecked};
-use crate::kubernetes::{KubeOptions, is_in_pod};
-use crate::memo::Memo;
 use crate::model::live::ErrorReason;
-use crate::model::server_id::SiteId;
 use crate::preview::restore::RestoreEvidence;
 use crate::readiness::{
-    CheckKind, CheckResult, RestoreRehearsal, check_paused_binlogs, check_site_token,
-    judge_spelling_with_crds, warn_missing_zone_files,
+    CheckKind, RestoreRehearsal, check_paused_binlogs, judge_spelling_with_crds,
+    warn_missing_zone_files,
 };
 use crate::report::{ClusterIdentity, ClusterReadiness, FindingReport, IncidentSummary};
-use crate::state::sites::{ClusterStorages, Connection, LiveCluster, access_for};
-use crate::state::{Sites, Workspace};
-use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand};
-use crate::workflow::recovery::{Rehearsal, RehearsedCluster};
-use crate::workflow::shared::integrity::StorageKeys;
-use crate::workflow::shared::probes::{Prober, RunClock};
+use crate::state::sites::{LiveCluster, access_for};
+use crate::workflow::recovery::RehearsedCluster;
 
-/// The state that the checks of all clusters share.
-pub(super) struct Checker<'a> {
-    pub(super) workspace: &'a Workspace,
-    pub(super) request: &'a CheckRequest,
-    pub(super) rehearsal: &'a Rehearsal,
-    pub(super) clock: RunClock,
-    pub(super) keys: StorageKeys,
-    pub(super) prober: Prober,
-    /// `None` if only Git is read.
-    pub(super) forge: Option<Vec<CheckResult>>,
-    pub(super) new_keys: KeyResults,
-    pub(super) may_reach_other_site: bool,
-
-    /// By context.
-    pub(super) site_tokens: Memo<Option<String>, Option<CheckResult>>,
-    pub(super) site_versions: SiteVersions,
-}
-
-/// A cluster that was read, with a connection to its site.
-pub(super) struct ReadCluster {
-    pub(super) cluster: LiveCluster,
-    pub(super) client: Connection,
-}
-
-impl ReadCluster {
-    /// # Errors
-    /// Fails if the cluster or its Backups were not read.
-    pub(super) fn connect(sites: &Sites, mut cluster: LiveCluster) -> Result<Self, Unchecked> {
-        if cluster.unchecked.is_empty() {
-            match sites.connect(&cluster.access) {
-                Ok(client) => return Ok(Self { cluster, client }),
-                Err(error) => cluster.record(to_external_failure(&error)),
-            }
-        }
-
-        let mut obstacle = cluster.unchecked.swap_remove(0);
-        obstacle.hint.get_or_insert_with(|| {
-            SuggestedCommand::kubectl("get")
-                .operand("pxc,pxc-backup")
-                .flag("--namespace", &cluster.namespace)
-                .append(&cluster.access.to_flags())
-                .into()
-        });
-        Err(obstacle)
-    }
-
-    /// Restarts the time limit of the client, which a slow storage may have used up.
-    pub(super) fn storages(&mut self) -> ClusterStorages<'_> {
-        self.client.restart_time_limit();
-        self.cluster.storages(&self.client)
-    }
-}
-
-/// Returns whether a Service name may lead this machine to another site than the checked one.
-fn may_reach_other_site(rehearsal: &Rehearsal) -> bool {
-    let mut sites: BTreeSet<SiteId> = rehearsal
-        .clusters
-        .iter()
-        .map(|rehearsed| rehearsed.cluster.placement().site.clone())
-        .collect();
-
-    // A pod that checks one site is taken to run there.
-    if !is_in_pod() {
-        let config = &rehearsal.config;
-        let own = config
-            .clusters
-            .values()
-            .filter_map(|entry| entry.context.clone());
-        sites.extend(
-            own.chain(config.context.clone())
-                .map(|context| SiteId::Context(Some(context))),
-        );
-    }
-    sites.len() > 1
-}
-
-impl<'a> Checker<'a> {
-    pub(super) fn new(
-        workspace: &'a Workspace,
-        request: &'a CheckRequest,
-        rehearsal: &'a Rehearsal,
-        forge: Option<Vec<CheckResult>>,
-        clock: RunClock,
-    ) -> Self {
-        let probes = workspace.probes();
-        let keys = StorageKeys::new(request.reads_secrets, request.build.timeout)
-            .with_stalled_servers(probes.stalled.clone());
-        Self {
-            workspace,
-            request,
-            rehearsal,
-            clock,
-            prober: Prober::new(keys.clone(), clock, probes),
-            forge,
-            new_keys: KeyResults::new(),
-            may_reach_other_site: may_reach_other_site(rehearsal),
-            keys,
-
-            site_tokens: Memo::default(),
-            site_versions: SiteVersions::default(),
-        }
-    }
-
+impl Checker<'_> {
     pub(super) fn check(&self, rehearsed: &RehearsedCluster) -> ClusterReadiness {
         let cluster = &rehearsed.cluster;
         let config = &self.rehearsal.config;
@@ -212,38 +100,6 @@ impl<'a> Checker<'a> {
             incidents: merged.chain(proposed).collect(),
             ..ClusterReadiness::new(self.identify(rehearsed), results)
         }
-    }
-
-    /// Checks the expiry of the token for a site, if a person has to renew it.
-    pub(super) fn check_token(&self, access: &KubeOptions) -> Option<CheckResult> {
-        let result = self.site_tokens.get_or_init(access.context.clone(), || {
-            let result = check_site_token(access.stored_token_validity()?, self.clock.started_at)?;
-            Some(result.fallback_hint(self.apply_accounts_hint()))
-        });
-        Arc::unwrap_or_clone(result)
-    }
-
-    /// Returns the command that applies the manifests of `rbac`, and renews the tokens.
-    pub(super) fn apply_accounts_hint(&self) -> Hint {
-        let script = SuggestedCommand::leeward(Subcommand::Rbac).switch(Flag::SCRIPT);
-        let script = self.request.repository.apply_to(script);
-        SuggestedCommand::program("sh").piped_from(script).into()
-    }
-
-    /// Starts a leeward command about one live cluster.
-    pub(super) fn command(
-        &self,
-        subcommand: Subcommand,
-        cluster: &LiveCluster,
-    ) -> SuggestedCommand {
-        let command = SuggestedCommand::leeward(subcommand)
-            .flag(Flag::CLUSTER, &cluster.selector)
-            .append(&cluster.access.to_flags())
-            .switch_if(
-                Flag::READ_SECRETS,
-                self.request.reads_secrets && !self.rehearsal.config.read_secrets,
-            );
-        self.request.repository.apply_to(command)
     }
 
     fn connect(&self, rehearsed: &RehearsedCluster) -> Result<ReadCluster, Unchecked> {

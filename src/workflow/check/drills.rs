@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::cluster::Checker;
+use super::checker::Checker;
 use crate::errors::to_external_failure;
 use crate::failure::Failure;
 use crate::kubernetes::{KubeOptions, ReadDetail, ReadRequest};

@@ -2,7 +2,8 @@
 
 use jiff::civil::Date;
 
-use super::cluster::{Checker, ReadCluster};
+use super::checker::Checker;
+use super::read_cluster::ReadCluster;
 use crate::integrity::Unchecked;
 use crate::model::backup::Storage;
 use crate::readiness::{

@@ -12,11 +12,13 @@
 //!
 //! Nothing is written, unless the request asks for test objects, a test branch and test keys.
 
+mod checker;
 mod cluster;
 mod drills;
 mod failover;
 mod forge;
 mod new_keys;
+mod read_cluster;
 mod request;
 mod restore;
 mod restore_rehearsal;
@@ -30,7 +32,7 @@ use crate::report::{CheckReport, FindingReport, ReadinessReport};
 use crate::state::Workspace;
 use crate::workflow::recovery::{RehearsedCluster, rehearse};
 use crate::workflow::shared::probes::{RunClock, map_by_server};
-use cluster::Checker;
+use checker::Checker;
 
 pub(crate) use request::CheckRequest;
 

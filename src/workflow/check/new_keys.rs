@@ -4,17 +4,15 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Context as _, bail, ensure};
 
-use super::cluster::Checker;
+use super::checker::{Checker, KeyResults};
 use crate::errors::{borrow_result, to_failure};
 use crate::git::Signing;
 use crate::kubernetes::KubeOptions;
 use crate::model::cluster::{Cluster, ClusterId};
-use crate::readiness::{CheckResult, KeyRehearsal, has_key_settings};
+use crate::readiness::{KeyRehearsal, has_key_settings};
 use crate::workflow::keys::{
     KeyAction, KeyHolders, KeyReplacement, KeySettings, KeyUsers, RotationOptions,
 };
-
-pub(super) type KeyResults = BTreeMap<ClusterId, Vec<CheckResult>>;
 
 struct KeyCheck<'a> {
     checker: &'a Checker<'a>,

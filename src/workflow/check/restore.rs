@@ -4,7 +4,8 @@ use std::time::{Duration, Instant};
 
 use jiff::Timestamp;
 
-use super::cluster::{Checker, ReadCluster};
+use super::checker::Checker;
+use super::read_cluster::ReadCluster;
 use crate::integrity::{Completeness, Restorability, RestoreVersions, Unchecked};
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::finding::{Finding, ids};

@@ -1,6 +1,7 @@
 //! Reads the evidence for the Restore that leeward would print for a live cluster.
 
-use super::cluster::{Checker, ReadCluster};
+use super::checker::Checker;
+use super::read_cluster::ReadCluster;
 use super::restore::{RestoreOutcome, create_backup_checker};
 use crate::kubernetes::{ReadDetail, ReadRequest};
 use crate::model::observed::RestoreObject;

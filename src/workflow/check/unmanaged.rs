@@ -3,7 +3,8 @@
 
 use std::sync::Arc;
 
-use super::cluster::{Checker, ReadCluster};
+use super::checker::Checker;
+use super::read_cluster::ReadCluster;
 use super::restore;
 use super::restore_rehearsal::rehearse_live;
 use super::versions::Operator;

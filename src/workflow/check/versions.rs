@@ -1,6 +1,7 @@
 //! Collects the versions of a cluster's parts: from its site if that was read, else from Git.
 
-use super::cluster::{Checker, ReadCluster};
+use super::checker::Checker;
+use super::read_cluster::ReadCluster;
 use crate::compatibility::{Crds, DeclaredOperator, Setup};
 use crate::errors::to_failure;
 use crate::integrity::{RestoreVersions, operator_image_version};

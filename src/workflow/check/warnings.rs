@@ -1,6 +1,6 @@
 //! The warnings about a cluster that change neither answer.
 
-use super::cluster::Checker;
+use super::checker::Checker;
 use crate::model::finding::Finding;
 use crate::readiness::{
     ProvenRecovery, warn_ambiguous_target, warn_drift, warn_excluded_from_flux,

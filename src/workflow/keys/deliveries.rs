@@ -1,6 +1,6 @@
 //! Collects what the core needs to plan the commands that store a new key in each Secret.
 
-use super::KeyContext;
+use super::context::KeyContext;
 use super::users::KeyUsers;
 use crate::keys::DeliveryPlanner;
 use crate::keys::delivery::Delivery;

@@ -3,8 +3,9 @@
 
 use serde_json::Value;
 
+use super::KeyAction;
+use super::context::KeyContext;
 use super::extra_folders::{FolderPurpose, RequiredFolder};
-use super::{KeyAction, KeyContext};
 use crate::failure::external;
 use crate::model::live::RequestError;
 use crate::model::permission::Permission;

@@ -9,9 +9,9 @@ use anyhow::Context as _;
 use jiff::civil::Date;
 use secrecy::{ExposeSecret as _, SecretString};
 
-use super::new_key;
+use super::random_key;
 use crate::atomic_file::{self, WriteMode};
-use crate::failure::refused;
+use crate::failure::{Failure, refused};
 use crate::files;
 use crate::git::Repository;
 use crate::s3::S3Credentials;
@@ -151,7 +151,7 @@ pub(super) fn generate(
             .into());
     }
 
-    let key = new_key::generate()?;
+    let key = random_key::generate()?;
     let mut lines = vec![
         format!("AWS_ACCESS_KEY_ID={}\n", key.access_key.expose_secret()),
         format!("AWS_SECRET_ACCESS_KEY={}\n", key.secret_key.expose_secret()),
@@ -180,4 +180,8 @@ fn create_private_file(path: &Path, text: &str) -> std::io::Result<()> {
     }
 
     atomic_file::write(path, text, WriteMode::CreatePrivate)
+}
+
+pub(super) fn needs_key_file(reason: impl Into<String>) -> Failure {
+    refused(reason.into()).hint(Hint::flag(Flag::CREDENTIALS, placeholder("FILE")))
 }

@@ -5,10 +5,11 @@
 
 use secrecy::SecretString;
 
+use super::KeyRequest;
+use super::context::KeyContext;
 use super::live::DeployedCluster;
 use super::secrets::{contains_key, is_inexact_copy};
 use super::users::KeyUsers;
-use super::{KeyContext, KeyRequest};
 use crate::discovery::SecretLookup;
 use crate::failure::{Failure, external, refused};
 use crate::keys::{ScopedCluster, check_backups, check_collector, check_restores};

@@ -5,10 +5,11 @@ use std::collections::BTreeSet;
 
 use secrecy::SecretString;
 
+use super::KeyUsers;
+use super::context::KeyContext;
 use super::live::DeployedClusters;
 use super::secrets::contains_key;
 use super::users::may_be_minio;
-use super::{KeyContext, KeyUsers};
 use crate::failure::{Failure, refused};
 use crate::model::backup::Storage;
 use crate::model::cluster::Cluster;

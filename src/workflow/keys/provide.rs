@@ -9,9 +9,10 @@ use std::path::Path;
 use jiff::SignedDuration;
 use jiff::tz::TimeZone;
 
+use super::context::KeyContext;
 use super::folder_access::{FolderTest, MISSING_BUCKET, PolicyKind};
 use super::users::KeyUsers;
-use super::{KeyContext, KeyOutcome, KeyRequest, key_file, key_file_format, new_key, secrets};
+use super::{KeyOutcome, KeyRequest, key_file, key_file_format, random_key, secrets};
 use crate::failure::{Failure, external, refused};
 use crate::git::Repository;
 use crate::model::live::ErrorReason;
@@ -77,10 +78,10 @@ impl KeyContext<'_> {
 
             if operation == KeyOperation::Created {
                 self.widen_new_key(&keys, None, &mut tests)?;
-            } else if new_key::is_generated(&keys) {
+            } else if random_key::is_generated(&keys) {
                 notes.extend(self.repair_policy(&keys, &mut tests)?);
             }
-            if new_key::is_generated(&keys) && tests.iter().any(FolderTest::has_passed) {
+            if random_key::is_generated(&keys) && tests.iter().any(FolderTest::has_passed) {
                 notes.extend(mark_registered(path, &keys));
             }
         }

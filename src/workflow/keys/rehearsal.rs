@@ -4,7 +4,7 @@ use anyhow::Context as _;
 use jiff::Timestamp;
 
 use super::rotation::Rotation;
-use super::{KeyReplacement, KeyUsers, admins, new_key};
+use super::{KeyReplacement, KeyUsers, admins, random_key};
 use crate::errors::to_failure;
 use crate::model::live::ErrorReason;
 use crate::readiness::KeyRehearsal;
@@ -22,7 +22,7 @@ impl KeyReplacement {
         now: Timestamp,
     ) -> anyhow::Result<KeyRehearsal> {
         let mut scope = self.resolve_scope(git)?;
-        let key = new_key::generate()?;
+        let key = random_key::generate()?;
         // This request is not signed, so any key will do.
         match MinioAdmin::connect(scope.server(), &key, self.settings.timeout, now) {
             Ok(_) => {}

@@ -3,11 +3,12 @@
 
 use jiff::Timestamp;
 
+use super::context::KeyContext;
 use super::extra_folders::ExtraFolders;
 use super::rotation::Rotation;
 use super::scope::KeyScope;
 use super::users::KeyUsers;
-use super::{KeyContext, KeyOutcome, KeySettings, RotationOptions, admins, selection};
+use super::{KeyOutcome, KeySettings, RotationOptions, admins, selection};
 use crate::state::Workspace;
 
 pub(crate) struct KeyReplacement {

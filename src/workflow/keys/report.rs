@@ -1,7 +1,8 @@
 //! Turns the test results of a key into a report, and suggests the next command.
 
+use super::context::KeyContext;
 use super::folder_access::FolderTest;
-use super::{KeyContext, KeyRequest, KeyStorage, key_file};
+use super::{KeyRequest, KeyStorage, key_file};
 use crate::model::server_id::SiteId;
 use crate::next::key::{KeyPurpose, WorkingKey};
 use crate::report::{KeyCall, KeyFolder, KeyOperation, KeyReport};

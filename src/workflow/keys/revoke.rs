@@ -6,8 +6,9 @@
 use anyhow::Context as _;
 use secrecy::SecretString;
 
+use super::context::KeyContext;
 use super::users::KeyUsers;
-use super::{KeyContext, KeyRequest, key_file, secrets};
+use super::{KeyRequest, key_file, secrets};
 use crate::failure::{Failure, external, refused};
 use crate::report::{KeyOperation, KeyReport};
 use crate::s3::{Account, S3Credentials, is_access_key_rejected};

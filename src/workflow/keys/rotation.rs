@@ -5,10 +5,11 @@ use std::collections::BTreeMap;
 use anyhow::Context as _;
 use secrecy::ExposeSecret as _;
 
+use super::context::KeyContext;
 use super::encrypt::Encryptor;
 use super::owned_keys::creator_digest;
 use super::users::KeyUsers;
-use super::{KeyContext, KeyOutcome, KeyRequest, RotationOptions};
+use super::{KeyOutcome, KeyRequest, RotationOptions};
 use crate::errors::to_failure;
 use crate::failure::{Failure, refused};
 use crate::keys::delivery::{Delivery, Encryption};

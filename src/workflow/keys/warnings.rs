@@ -1,6 +1,6 @@
 //! The warnings to read before a new key replaces the old one in the Secrets.
 
-use super::KeyContext;
+use super::context::KeyContext;
 use super::key_file::{self, OLD_KEY_VARIABLE};
 use crate::keys::TargetSecret;
 use crate::redact::Resolved;

@@ -9,11 +9,13 @@ use std::collections::BTreeMap;
 use jiff::SignedDuration;
 use secrecy::{ExposeSecret as _, SecretString};
 
+use super::context::KeyContext;
 use super::folder_access::PolicyKind;
+use super::key_file::needs_key_file;
 use super::owned_keys::{OwnedKeys, digest_of};
 use super::rotation::{Rotation, list_encrypted_files};
 use super::secrets::is_same_key;
-use super::{KeyContext, KeyOutcome, new_key};
+use super::{KeyOutcome, random_key};
 use crate::errors::to_failure;
 use crate::failure::{Failure, external, refused};
 use crate::git::Remote;
@@ -37,10 +39,6 @@ const DELIVERY_TIME: SignedDuration = SignedDuration::from_mins(30);
 #[derive(Debug, thiserror::Error)]
 #[error("`{0}` has just changed, and may hold a new key")]
 pub(crate) struct RecentChange(RepoPath);
-
-pub(super) fn needs_key_file(reason: impl Into<String>) -> Failure {
-    refused(reason.into()).hint(Hint::flag(Flag::CREDENTIALS, placeholder("FILE")))
-}
 
 impl Rotation<'_> {
     pub(super) fn run_without_file(&self) -> anyhow::Result<KeyOutcome> {
@@ -106,7 +104,7 @@ impl Rotation<'_> {
     ) -> anyhow::Result<KeyOutcome> {
         let context = self.context;
         let origin = self.key_origin(remote)?;
-        let key = new_key::generate()?;
+        let key = random_key::generate()?;
         // A missing program or a refused plan must not leave a key behind.
         let proposed = self.prepare(&key, deliveries, true)?;
         let outcome = context.register_and_test(&key, &origin)?;
@@ -317,7 +315,7 @@ impl KeyContext<'_> {
     ) -> Result<Vec<SecretString>, Failure> {
         self.require_admin()?;
         let mut replaced = Vec::new();
-        if new_key::is_generated(key) {
+        if random_key::is_generated(key) {
             replaced = self
                 .connect_admin()
                 .and_then(|admin| admin.replaced_keys(key))

@@ -24,6 +24,9 @@ mod manual;
 mod new_key;
 mod overlay;
 mod plain_folder;
+mod planned;
+mod plans_by_root;
+mod proven_changes;
 mod rehearsal;
 mod report;
 mod request;
@@ -35,25 +38,21 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 
-use crate::builder::{BuildOutput, Builder};
+use crate::builder::BuildOutput;
 use crate::discovery::Root;
-use crate::git::{Base, Tree};
+use crate::git::Tree;
 use crate::model::cluster::ClusterId;
-use crate::model::config::Config;
 use crate::model::finding::Finding;
-use crate::model::incident::{Action, Stage};
-use crate::model::observed::Meta;
+use crate::model::incident::Stage;
 use crate::model::path::RepoPath;
-use crate::model::repair::RepairedSetting;
-use crate::plan::{self, ClusterPlan, Plan};
-use crate::report::ClockReport;
-use crate::state::changes::{FileChanges, with_changes};
-use crate::state::{Deployment, Workspace};
+use crate::plan::{self, Plan};
+use crate::state::Workspace;
+use crate::state::changes::with_changes;
 use crate::workflow::shared::forges::is_on_forge;
 use base::without_incident::BaseWithoutIncident;
 use base::{BuiltRoot, PlanContext};
 use checks::assumptions::{note_unread_roots, warn_assumed_storage, warn_unset_variables};
-use checks::branch::{BranchHead, list_branch_heads};
+use checks::branch::list_branch_heads;
 use checks::charts::prove_with_charts;
 use checks::installations::add_installation_findings;
 use checks::left_behind::find_left_behind;
@@ -66,12 +65,12 @@ use evidence::live_backups::LiveBackups;
 use evidence::provenance::find_provenances;
 use evidence::site::check_sites;
 use inputs::{collect_subjects, planner_request};
-use overlay::editor::RebuiltCluster;
 use overlay::ineffective::IneffectiveOverlays;
 use overlay::owner_override::OwnerOverride;
 use overlay::prove_overlays;
 use plain_folder::cleanup::remove_created_kustomizations;
 use plain_folder::describe_conversions;
+use plans_by_root::group_by_root;
 use selection::buffer::{resolve_requested_incident, start_at_buffer};
 use selection::clusters::select_clusters;
 use selection::incident::resolve_incident;
@@ -94,6 +93,9 @@ pub use follow_up::{command_after_merge, pull_request_follow_up};
 pub use manual::ManualOptions;
 pub(crate) use manual::{LiveSurvey, WatchedCluster, plan_manual_change, rehearse_manual_change};
 pub(crate) use new_key::{EncryptedFile, ProposedKey};
+pub(crate) use planned::ClusterFindings;
+pub use planned::Recovery;
+pub use proven_changes::ProvenChanges;
 pub(crate) use rehearsal::{Rehearsal, RehearsedCluster, rehearse};
 pub(crate) use rehearsal::{ServerFailure, ServerFailures, rehearse_failures};
 pub use report::{RecoveryOutcome, build_report, failure_if_refused};
@@ -104,88 +106,6 @@ pub use request::{
 pub use rerun::RecoveryFlags;
 pub use selection::diagnosis::SavedDiagnosis;
 pub use selection::undecided::{MissingOption, PossibleAnswer, Question, Undecided};
-
-/// A planned recovery, with its files unless the plan is refused.
-pub struct Recovery {
-    pub base: Base,
-    deployment: Arc<Deployment>,
-    /// The head of each of leeward's branches at the time of planning.
-    branch_heads: Vec<BranchHead>,
-    /// The URLs of the repository's remotes.
-    remote_urls: Vec<String>,
-    /// The builder that was used, with its cache.
-    builder: Builder,
-    /// `leeward.yaml`.
-    pub config: Config,
-    /// The name of the failed storage.
-    pub storage: String,
-    /// The name of the new destination of the backups. Empty if there is none.
-    pub target: String,
-    pub plan: Plan,
-    /// See [`ProposedKey::creator`].
-    pub(crate) key_creator: Option<String>,
-    /// The deadlines from the diagnosis, if there is one.
-    clock: Vec<ClockReport>,
-    /// When the last backup on the affected storages succeeded, for each cluster that was read.
-    last_backups: BTreeMap<ClusterId, Timestamp>,
-    /// The metadata of the live clusters that were read.
-    live_clusters: BTreeMap<ClusterId, Meta>,
-    /// Whether the repository's remote is on a known forge.
-    pub is_on_forge: bool,
-    /// The display name of each cluster, in the order of the plan.
-    pub cluster_names: Vec<String>,
-    /// The findings that do not belong to the plan of one cluster.
-    findings: Vec<Finding>,
-    /// The roots of the planned clusters, with their build output in the base.
-    roots: Vec<(Root, Arc<BuildOutput>)>,
-    /// The other roots that read a changed file.
-    neighbours: Neighbours,
-    /// `None` if the plan is refused.
-    pub proven: Option<ProvenChanges>,
-}
-
-/// Findings about clusters that a caller has made outside of the plan.
-pub(crate) type ClusterFindings = BTreeMap<ClusterId, Vec<Finding>>;
-
-impl Recovery {
-    /// Adds warnings and notes to the plans of their clusters.
-    pub(crate) fn add_findings(&mut self, findings: &ClusterFindings) {
-        for plan in &mut self.plan.clusters {
-            if let Some(added) = findings.get(&plan.cluster.id) {
-                plan.add_probe_findings(added);
-            }
-        }
-    }
-
-    /// Returns the settings that a repair changes in any of the clusters.
-    pub(crate) fn repaired_settings(&self) -> Vec<RepairedSetting> {
-        let incidents = (self.plan.clusters.iter()).filter_map(|plan| plan.incident.as_ref());
-        let mut settings: Vec<RepairedSetting> = incidents
-            .filter(|incident| incident.action == Action::Repair)
-            .flat_map(|incident| incident.settings.clone())
-            .collect();
-        settings.sort();
-        settings.dedup();
-        settings
-    }
-}
-
-/// File changes whose build matches the plan.
-pub struct ProvenChanges {
-    /// Every file that differs from the base.
-    pub changes: FileChanges,
-    /// The result for each cluster, in the order of the plan.
-    clusters: Vec<RebuiltCluster>,
-    /// The original content of the changed files.
-    original_files: BTreeMap<RepoPath, Vec<u8>>,
-}
-
-impl ProvenChanges {
-    /// Returns whether the base already has every file as planned, which leaves nothing to commit.
-    pub fn is_already_merged(&self) -> bool {
-        self.changes.is_empty()
-    }
-}
 
 /// Plans, renders and proves a recovery.
 ///
@@ -423,16 +343,4 @@ fn prove_stage(
     let proven = prove_overlays(state, without_incident, plan)?;
     let findings = describe_conversions(state, &proven.changes);
     Ok((proven, findings))
-}
-
-/// Groups the cluster plans by root, each with its index in `plan.clusters`.
-fn group_by_root(plan: &Plan) -> BTreeMap<&RepoPath, Vec<(usize, &ClusterPlan)>> {
-    let mut roots: BTreeMap<_, Vec<_>> = BTreeMap::new();
-    for (index, plan) in plan.clusters.iter().enumerate() {
-        roots
-            .entry(&plan.cluster.id.root)
-            .or_default()
-            .push((index, plan));
-    }
-    roots
 }

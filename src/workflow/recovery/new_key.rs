@@ -8,8 +8,8 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 
 use super::base::PlanContext;
-use super::selection::clusters::SelectedCluster;
 use super::selection::incident::ResolvedIncident;
+use super::selection::selected::SelectedCluster;
 use super::{ProvenChanges, Recovery};
 use crate::failure::{Failure, refused};
 use crate::git::Commit;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::steps::step;
+use super::step::step;
 use crate::drill::{install_operator_command, supports_drills};
 use crate::model::cluster::Cluster;
 use crate::model::drill_settings::DrillSettings;

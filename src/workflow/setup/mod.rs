@@ -12,6 +12,7 @@ pub(crate) mod rbac;
 mod schedule_steps;
 mod settlement;
 mod sources;
+mod step;
 mod steps;
 mod subject;
 mod work_tree;

@@ -1,6 +1,6 @@
 //! Tells the user what the schedule of `advance` costs, and how to start or change it.
 
-use super::steps::step;
+use super::step::step;
 use crate::forge::ForgeKind;
 use crate::report::SetupStep;
 use crate::setup::{

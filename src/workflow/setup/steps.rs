@@ -8,6 +8,7 @@ use super::drill_steps;
 use super::progress::{FileProgress, SetupProgress};
 use super::schedule_steps::{WrittenSchedule, cronjob_command};
 use super::settlement::Settlement;
+use super::step::step;
 use crate::forge::ForgeKind;
 use crate::model::config::Config;
 use crate::model::drill;
@@ -674,16 +675,6 @@ impl SetupState<'_> {
             "Try a run. With `--ci` or `--cronjob`, `init` adds jobs that run it for you.",
             commands.map(|command| self.repository.apply_to(command).into()),
         ))
-    }
-}
-
-pub(super) fn step(
-    description: impl Into<String>,
-    commands: impl IntoIterator<Item = Hint>,
-) -> SetupStep {
-    SetupStep {
-        description: description.into(),
-        commands: commands.into_iter().collect(),
     }
 }
 

@@ -19,47 +19,26 @@ mod live;
 mod open_incidents;
 mod overview;
 mod pull_requests;
+mod request;
 mod review;
 mod rollout;
 mod stored_backups;
 
 use jiff::Timestamp;
 
-use crate::diagnose::clock::BucketRules;
 use crate::failure::Failure;
-use crate::kubernetes::KubeOptions;
-use crate::kustomize::restrict::Restrictor;
-use crate::model::binlog::BinlogExpiry;
 use crate::report::{FindingReport, StatusReport};
+use crate::state::Workspace;
 use crate::state::incidents::REMOVAL_SEARCH_PERIOD;
-use crate::state::{RepositoryOptions, Workspace};
 use incident_status::StatusSources;
 use live::LiveClusters;
 
 pub(crate) use filter::IncidentFilter;
 pub(crate) use overview::{OverviewOutcome, read_overview};
 pub(crate) use pull_requests::PullRequestLookup;
+pub(crate) use request::StatusRequest;
 pub(crate) use review::IncidentReview;
 pub(crate) use stored_backups::KeyOptions;
-
-pub(crate) struct StatusRequest {
-    pub(crate) repository: RepositoryOptions,
-    /// Limits the report to this incident.
-    pub(crate) incident: Option<String>,
-    /// Limits the report to these clusters, unless it is empty.
-    pub(crate) clusters: Vec<String>,
-
-    /// Overrides kustomize's `--load-restrictor` for every build.
-    pub(crate) restrictor: Option<Restrictor>,
-    /// `None` leaves out the live state of the clusters.
-    pub(crate) access: Option<KubeOptions>,
-    /// The keys for checking backups in their buckets. They are used only with `access`.
-    pub(crate) keys: KeyOptions,
-    pub(crate) pull_requests: PullRequestLookup,
-    pub(crate) bucket_rules: BucketRules,
-    /// Overrides the binlog expiry in the clusters' configuration.
-    pub(crate) binlog_expiry: Option<BinlogExpiry>,
-}
 
 pub(crate) struct StatusOutcome {
     pub(crate) report: StatusReport,

@@ -4,55 +4,20 @@
 
 mod clusters;
 mod live;
+mod outcome;
+mod request;
 mod restores;
 mod search;
 mod url;
 
-use std::path::PathBuf;
-use std::time::Duration;
-
 use crate::integrity::IntegrityVerdict;
-use crate::kubernetes::KubeOptions;
-use crate::report::BackupVerificationReport;
 use crate::state::Workspace;
-use crate::suggestion::{Arguments, Flag, Subcommand, SuggestedCommand};
-use crate::workflow::shared::integrity::CheckOptions;
+use crate::suggestion::Flag;
 
 pub(crate) use live::{suggest_full_backup, verify_connected};
+pub(crate) use outcome::VerificationOutcome;
+pub(crate) use request::{LiveSource, UrlSource, VerificationRequest, VerificationSource};
 pub(crate) use restores::RestoreRequest;
-pub(crate) use url::UrlSource;
-
-pub(crate) struct VerificationRequest {
-    pub(crate) source: VerificationSource,
-    /// `None` selects all clusters.
-    pub(crate) cluster: Option<String>,
-    pub(crate) credentials_file: Option<PathBuf>,
-    pub(crate) ca_file: Option<PathBuf>,
-    pub(crate) options: CheckOptions,
-    /// How long a storage may take for one response.
-    pub(crate) timeout: Duration,
-    /// The flags of this run, for the commands that the report suggests.
-    pub(crate) rerun_flags: Arguments,
-}
-
-pub(crate) enum VerificationSource {
-    Live(LiveSource),
-    Url(UrlSource),
-}
-
-/// The Backup objects of live clusters.
-pub(crate) struct LiveSource {
-    /// Limits the check to the backups on these storages, unless it is empty.
-    pub(crate) storages: Vec<String>,
-    pub(crate) reads_secrets: bool,
-    pub(crate) access: KubeOptions,
-}
-
-pub(crate) struct VerificationOutcome {
-    pub(crate) report: BackupVerificationReport,
-    /// Remarks for the user, such as the binlogs that belong to no backup.
-    pub(crate) notes: Vec<String>,
-}
 
 pub(crate) fn run(
     workspace: &Workspace,
@@ -72,13 +37,4 @@ pub(crate) fn run(
         report.next = Some(request.rerun(&[]).switch(Flag::DEEP).into());
     }
     Ok(outcome)
-}
-
-impl VerificationRequest {
-    /// Returns the command of this run without some of its flags.
-    fn rerun(&self, without: &[&str]) -> SuggestedCommand {
-        SuggestedCommand::leeward(Subcommand::Backups)
-            .append(&self.rerun_flags)
-            .without(without)
-    }
 }

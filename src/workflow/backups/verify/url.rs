@@ -1,12 +1,12 @@
 //! Verifies the backups below a bucket URL, without Git and Backup objects.
 
 use std::collections::BTreeSet;
-use std::path::PathBuf;
 use std::rc::Rc;
 
 use anyhow::Context as _;
 
-use super::restores::{RestoreRequest, RestoreWriter};
+use super::request::UrlSource;
+use super::restores::RestoreWriter;
 use super::search::{SearchResult, search};
 use super::{VerificationOutcome, VerificationRequest};
 use crate::failure::{Failure, external, refused};
@@ -16,7 +16,6 @@ use crate::integrity::{
     backup_start_time, cluster_in_name, pair_with_binlogs,
 };
 use crate::model::live::{ErrorReason, RequestError};
-use crate::model::port_forward::SiteAccess;
 use crate::report::{
     BackupVerificationReport, CheckedCluster, ClusterVerification, VerifiedBackup,
 };
@@ -25,19 +24,6 @@ use crate::suggestion::{Flag, Hint, placeholder};
 use crate::workflow::shared::integrity::{
     BinlogFolder, CheckOptions, InspectedBackup, read_binlogs_for,
 };
-
-/// The backups below a URL.
-pub(crate) struct UrlSource {
-    pub(crate) url: String,
-    /// `None` searches for binlogs below `url`.
-    pub(crate) binlogs_url: Option<String>,
-    pub(crate) binlogs_credentials_file: Option<PathBuf>,
-    pub(crate) region: Option<String>,
-    pub(crate) verifies_tls: bool,
-    pub(crate) restore: Option<RestoreRequest>,
-    /// The site that forwards a port, if a URL names a Service.
-    pub(crate) site: Option<SiteAccess>,
-}
 
 /// A bucket, and the path in it that a URL names.
 struct OpenUrl {

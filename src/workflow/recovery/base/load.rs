@@ -23,7 +23,7 @@ use crate::state::incidents::Incidents;
 use crate::state::{Deployment, Workspace};
 use crate::suggestion::{Flag, Hint};
 use crate::workflow::recovery::request::RecoveryRequest;
-use crate::workflow::recovery::selection::buffer::RequestedIncident;
+use crate::workflow::recovery::selection::requested_incident::RequestedIncident;
 
 impl<'a> PlanContext<'a> {
     /// Discovers and builds the roots of the base.

@@ -26,7 +26,7 @@ use anyhow::Context as _;
 
 use super::overlay::removal::OverlayHost;
 use super::request::RecoveryRequest;
-use super::selection::buffer::RequestedIncident;
+use super::selection::requested_incident::RequestedIncident;
 use crate::builder::{BuildOutput, Builder};
 use crate::discovery::{self, Inventory, Root};
 use crate::failure::{Failure, refused};

@@ -10,7 +10,7 @@ use crate::plan::{PlanSubject, selection};
 use crate::workflow::recovery::ProvenChanges;
 use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::recovery::request::RecoveryRequest;
-use crate::workflow::recovery::selection::clusters::SelectedCluster;
+use crate::workflow::recovery::selection::selected::SelectedCluster;
 
 /// Returns the warnings about Flux variables without a value in the selected clusters' folders.
 pub(crate) fn warn_unset_variables(

@@ -8,10 +8,11 @@ use crate::git::{Commit, Repository};
 use crate::kustomize::files::Files;
 use crate::plan::ClusterPlan;
 use crate::suggestion::SuggestedCommand;
+use crate::workflow::recovery::Recovery;
 use crate::workflow::recovery::overlay::proof::prove_plans;
 use crate::workflow::recovery::plain_folder::build_branch_roots;
+use crate::workflow::recovery::plans_by_root::group_by_root;
 use crate::workflow::recovery::request::RecoveryRequest;
-use crate::workflow::recovery::{Recovery, group_by_root};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct BranchHead {

@@ -11,7 +11,7 @@ use crate::plan::Plan;
 use crate::redact::{redact_quoted, redact_url_credentials};
 use crate::state::changes::{FileChanges, with_changes};
 use crate::workflow::recovery::base::PlanContext;
-use crate::workflow::recovery::group_by_root;
+use crate::workflow::recovery::plans_by_root::group_by_root;
 
 /// Returns a note for each planned root whose charts cannot be rendered here.
 ///

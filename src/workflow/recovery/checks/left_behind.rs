@@ -16,7 +16,7 @@ use crate::state::unread::{UnreadReason, UnreadSource};
 use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::recovery::base::instances::find_multiple_instances;
 use crate::workflow::recovery::base::root::LoadedRoot;
-use crate::workflow::recovery::selection::clusters::SelectedCluster;
+use crate::workflow::recovery::selection::selected::SelectedCluster;
 use crate::workflow::recovery::selection::unmanaged::manual_change_advice;
 
 /// Returns the warnings about clusters that the plan does not cover. `left_out` lists the clusters

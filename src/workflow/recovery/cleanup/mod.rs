@@ -15,11 +15,12 @@ use std::collections::BTreeMap;
 
 use anyhow::Context as _;
 
+use super::ProvenChanges;
 use super::base::PlanContext;
 use super::base::without_incident::BaseWithoutIncident;
 use super::overlay::editor::{PlannedOverlay, PlannedRoot, RootEditor};
 use super::overlay::removal::remove_overlays;
-use super::{ProvenChanges, group_by_root};
+use super::plans_by_root::group_by_root;
 use crate::failure::{FailureKind, kind_of, refused};
 use crate::model::name::IncidentId;
 use crate::model::path::RepoPath;

@@ -1,9 +1,10 @@
 //! Reads the live clusters that a change by hand can be about.
 
+use std::collections::BTreeMap;
+
 use anyhow::Context as _;
 use serde_json::Value;
 
-use super::ManualClusters;
 use super::definition::Definition;
 use crate::failure::{Failure, external, refused};
 use crate::fleet::Fleet;
@@ -22,6 +23,8 @@ use crate::workflow::recovery::evidence::provenance::has_other_source;
 
 /// The number of characters of a cluster's UID in the name of its root.
 const UID_PREFIX_LENGTH: usize = 8;
+
+pub(super) type ManualClusters = BTreeMap<ClusterId, ManualCluster>;
 
 pub(super) struct ManualCluster {
     /// The cluster without its incident records.

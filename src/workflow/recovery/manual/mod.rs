@@ -49,11 +49,9 @@ use crate::report::{ManualChange, ManualForm, list_manual_steps};
 use crate::state::Workspace;
 use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
 use crate::workflow::recovery::evidence::destination::DestinationEvidence;
-use clusters::{ManualCluster, find_live_clusters};
+use clusters::{ManualCluster, ManualClusters, find_live_clusters};
 
 pub(crate) use survey::{LiveSurvey, WatchedCluster};
-
-type ManualClusters = BTreeMap<ClusterId, ManualCluster>;
 
 /// The options of `plan` that a change by hand depends on.
 pub struct ManualOptions {

@@ -3,7 +3,8 @@
 
 use serde_json::Value;
 
-use super::{ManualClusters, create_redactor};
+use super::clusters::ManualClusters;
+use super::create_redactor;
 use crate::direct_script::{EXIT_STATUS, ScriptBlock, patch_without_ownership, render_blocks};
 use crate::failure::{Failure, refused};
 use crate::kubernetes::KubeOptions;

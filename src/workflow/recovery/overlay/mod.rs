@@ -16,9 +16,10 @@ pub(super) mod removal;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::ProvenChanges;
 use super::base::PlanContext;
 use super::base::without_incident::BaseWithoutIncident;
-use super::{ProvenChanges, group_by_root};
+use super::plans_by_root::group_by_root;
 use crate::model::incident::Stage;
 use crate::model::path::RepoPath;
 use crate::parallel;

@@ -20,8 +20,9 @@ use crate::plan::Plan;
 use crate::redact;
 use crate::state::changes::with_changes;
 use crate::state::deployment::build_manifests;
+use crate::workflow::recovery::ProvenChanges;
 use crate::workflow::recovery::base::PlanContext;
-use crate::workflow::recovery::{ProvenChanges, group_by_root};
+use crate::workflow::recovery::plans_by_root::group_by_root;
 
 /// Adds the removal of created kustomizations to `proven`, the checked file changes of a cleanup.
 /// Returns a finding for each kustomization, removed or not.

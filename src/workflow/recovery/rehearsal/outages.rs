@@ -9,7 +9,7 @@ use crate::model::incident::Action;
 use crate::model::server_id::ServerId;
 use crate::plan::selection::storages_in_use;
 use crate::workflow::recovery::base::PlanContext;
-use crate::workflow::recovery::selection::clusters::SelectedCluster;
+use crate::workflow::recovery::selection::selected::SelectedCluster;
 use crate::workflow::recovery::selection::target::rank_targets;
 
 /// The failure of one server, with the target for its backups.

@@ -24,8 +24,8 @@ use crate::workflow::recovery::evidence::live_backups::LiveBackups;
 use crate::workflow::recovery::evidence::site::check_sites;
 use crate::workflow::recovery::inputs::{attach_evidence, build_subject, planner_request};
 use crate::workflow::recovery::prove_or_refuse;
-use crate::workflow::recovery::selection::clusters::SelectedCluster;
 use crate::workflow::recovery::selection::incident::resolve_incident;
+use crate::workflow::recovery::selection::selected::SelectedCluster;
 
 type Outcomes = BTreeMap<ClusterId, Result<ProvenRecovery, RehearsalError>>;
 

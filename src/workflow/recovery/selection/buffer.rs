@@ -3,8 +3,9 @@
 
 use std::collections::BTreeSet;
 
-use super::clusters::SelectedCluster;
 use super::incident::{known_action, target_action};
+use super::requested_incident::RequestedIncident;
+use super::selected::SelectedCluster;
 use crate::failure::refused;
 use crate::lifecycle::BufferLinks;
 use crate::model::cluster::ClusterId;
@@ -12,17 +13,6 @@ use crate::model::incident::{Action, Incident, Stage};
 use crate::state::incidents::read_unmerged_records;
 use crate::suggestion::{Flag, Hint};
 use crate::workflow::recovery::base::PlanContext;
-
-/// The meaning of `--incident`.
-#[derive(Default)]
-pub(crate) struct RequestedIncident {
-    /// The incident to open or continue. `None` leaves the choice to the other options.
-    pub id: Option<String>,
-    /// The clusters of the named incident, if `id` is another one.
-    pub clusters: Option<BTreeSet<ClusterId>>,
-    /// The failed storage, if a buffer is named in order to leave it.
-    pub storage: Option<String>,
-}
 
 /// Replaces the id of a buffer with that of the failover after it, or the other way round, if the
 /// requested stage belongs to the other one.

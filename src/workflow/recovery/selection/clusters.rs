@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use anyhow::Context as _;
 
 use super::outage::{find_named_outage, infer_outage};
-use super::undecided::Question;
+use super::selected::{ClusterSelection, SelectedCluster};
 use super::unmanaged::{live_plan_command, mention_unmanaged, refuse_unmanaged, unreadable_suffix};
 use crate::errors::to_failure;
 use crate::failure::{Failure, refused};
@@ -21,27 +21,6 @@ use crate::state::deployment::select_one_cluster;
 use crate::state::unread::UnreadSource;
 use crate::suggestion::{Flag, Hint};
 use crate::workflow::recovery::base::PlanContext;
-
-/// A cluster to recover.
-#[derive(Debug, Clone, PartialEq)]
-pub(crate) struct SelectedCluster {
-    pub id: ClusterId,
-    /// The name of the failed storage in this cluster.
-    pub storage: String,
-}
-
-/// The clusters to recover, and those that had to be skipped.
-#[derive(Default)]
-pub(crate) struct ClusterSelection {
-    /// Never empty.
-    pub selected: Vec<SelectedCluster>,
-    /// Set if it is unclear which storage failed. `selected` is then based on the most likely one.
-    pub question: Option<Question>,
-    /// Warnings about the clusters that are left out because their folders have no kustomization.
-    pub findings: Vec<Finding>,
-    /// The clusters that `findings` name.
-    pub left_out: Vec<ClusterId>,
-}
 
 pub(crate) fn select_clusters(state: &PlanContext) -> anyhow::Result<ClusterSelection> {
     if state.clusters.is_empty() {

@@ -1,42 +1,27 @@
 //! A saved report of `leeward diagnose`. Its cause and evidence are recorded in the incident, and
-//! the plan gets a warning if it does not fit the diagnosis.
+//! the plan gets a warning if the diagnosis does not recommend its action.
 
 use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use super::clusters::SelectedCluster;
 use crate::failure::{Failure, refused};
 use crate::model::backup::Storage;
 use crate::model::cluster::{Cluster, ClusterId};
-use crate::model::finding::{Finding, ids};
+use crate::model::finding::Finding;
 use crate::model::incident::Action;
-use crate::model::live::ErrorReason;
 use crate::model::repair::RepairSettings;
 use crate::model::selector::Selector;
 use crate::model::setting::SuggestedSetting;
-use crate::plan::selection::{
-    ComparedCluster, DiagnosedSubject, Outage, Recommendation, Support, diagnosis_command,
-    is_host_of,
-};
-use crate::plan::{ClusterReadiness, ReadinessSource};
+use crate::plan::selection::{Outage, Recommendation, diagnosis_command, is_host_of};
 use crate::redact::{redact_lines, redact_quoted};
 use crate::report::{ClockReport, DiagnosisFilter, DiagnosisReport, select_supporting};
 use crate::suggestion::SuggestedCommand;
-use crate::workflow::recovery::base::PlanContext;
-
-/// The findings of a diagnosis that show a failing binlog collector or a cluster that is not ready.
-const NOT_READY_FINDINGS: [&str; 4] = [
-    ids::COLLECTOR_DOWN,
-    ids::COLLECTOR_GONE,
-    ids::NOT_READY,
-    ids::PAUSED,
-];
 
 /// The diagnoses of one or more clusters, with secrets redacted.
 pub struct SavedDiagnosis {
     /// The first diagnosis that supports the recovery, with the subjects and clocks of all that do.
-    report: DiagnosisReport,
+    pub(super) report: DiagnosisReport,
     /// Each diagnosis, and whether it supports the recovery.
     entries: Vec<(DiagnosisReport, bool)>,
     /// The indices into `entries` for each cluster name without its root.
@@ -140,7 +125,7 @@ impl SavedDiagnosis {
     }
 
     /// Returns the diagnosis that names this cluster, and whether it supports the recovery.
-    fn entry(&self, cluster: &ClusterId) -> Option<&(DiagnosisReport, bool)> {
+    pub(super) fn entry(&self, cluster: &ClusterId) -> Option<&(DiagnosisReport, bool)> {
         let is_named = |entry: &&(DiagnosisReport, bool)| names_cluster(&entry.0, cluster);
         if cluster.namespace.is_none() {
             return self.entries.iter().find(is_named);
@@ -233,29 +218,6 @@ impl SavedDiagnosis {
         (self.entry(cluster)).is_some_and(|(_, is_supporting)| *is_supporting)
     }
 
-    /// Returns whether the cluster was ready, if the diagnosis has read its objects.
-    pub(crate) fn readiness(&self, cluster: &ClusterId, state: &PlanContext) -> ClusterReadiness {
-        // A name without a root may fit a cluster on each of several sites.
-        let report = (self.report_for(cluster))
-            .filter(|report| state.count_clusters(|id| names_cluster(report, id)) == 1);
-        let Some(site) = report.and_then(|report| report.site.as_ref()) else {
-            return ClusterReadiness::Unknown;
-        };
-
-        let is_failing =
-            (site.findings.iter()).any(|finding| NOT_READY_FINDINGS.contains(&finding.id.as_str()));
-        // An object that could not be read may be the cluster or its collector.
-        let has_read_all =
-            (site.failed_reads.iter()).all(|read| read.reason == ErrorReason::Absent);
-        if is_failing {
-            ClusterReadiness::Failing(ReadinessSource::Diagnosis)
-        } else if has_read_all {
-            ClusterReadiness::Ready(ReadinessSource::Diagnosis)
-        } else {
-            ClusterReadiness::Unknown
-        }
-    }
-
     /// Returns a finding if the diagnosis does not recommend `action`, or for a repair its `settings`.
     pub(crate) fn check_action(
         &self,
@@ -273,35 +235,7 @@ impl SavedDiagnosis {
     }
 }
 
-/// Warns if a diagnosis is about a different cluster, storage or endpoint than the run.
-pub(crate) fn check_diagnosis_subject(
-    diagnosis: &SavedDiagnosis,
-    state: &PlanContext,
-    selected: &[SelectedCluster],
-) -> Option<Finding> {
-    let report = &diagnosis.report;
-    let subject = DiagnosedSubject {
-        clusters: &report.subject.clusters,
-        storages: &report.subject.storages,
-        host: report.leading_suspect.endpoint.as_deref(),
-    };
-    let planned: Vec<ComparedCluster<'_>> = selected
-        .iter()
-        .map(|selected| ComparedCluster {
-            name: state.display_name(&selected.id),
-            cluster: state.cluster(&selected.id),
-            storage: &selected.storage,
-            support: match diagnosis.entry(&selected.id) {
-                None => Support::NotDiagnosed,
-                Some((_, true)) => Support::Supported,
-                Some((other, false)) => Support::OtherCause(other.leading_suspect.cause),
-            },
-        })
-        .collect();
-    subject.check(&planned)
-}
-
-fn names_cluster(report: &DiagnosisReport, cluster: &ClusterId) -> bool {
+pub(super) fn names_cluster(report: &DiagnosisReport, cluster: &ClusterId) -> bool {
     (report.subject.clusters.iter()).any(|text| matches_name(cluster, text))
 }
 

@@ -8,9 +8,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
 
-use super::clusters::SelectedCluster;
-use super::diagnosis::{SavedDiagnosis, check_diagnosis_subject};
+use super::diagnosed_clusters::check_diagnosis_subject;
+use super::diagnosis::SavedDiagnosis;
 use super::repair::{find_open_repair, resolve_settings};
+use super::selected::SelectedCluster;
 use crate::failure::{Failure, refused, usage};
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::finding::Finding;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::clusters::{ClusterSelection, SelectedCluster};
+use super::selected::{ClusterSelection, SelectedCluster};
 use crate::failure::{Failure, refused, usage};
 use crate::model::backup::Storage;
 use crate::model::incident::{Action, Incident, Stage};

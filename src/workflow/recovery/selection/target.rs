@@ -3,8 +3,8 @@
 
 use std::collections::BTreeSet;
 
-use super::clusters::SelectedCluster;
 use super::incident::{find_failed_servers, known_action};
+use super::selected::SelectedCluster;
 use super::undecided::{MissingOption, PossibleAnswer, Question, Undecided};
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::incident::{Action, Incident, Stage};

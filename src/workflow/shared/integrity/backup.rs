@@ -5,13 +5,12 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use jiff::Timestamp;
 
+use super::CheckOptions;
 use super::objects::{ObjectReader, name_object};
-use super::{BinlogFolder, CheckOptions};
 use crate::integrity::{
-    Audit, BackupPosition, BinlogCheck, ChunkDownload, ChunkVerifier, Completeness, Continuity,
-    Depth, DownloadResult, FormatError, MAX_METADATA_BYTES, MetadataFile, Recoverer,
-    ReplayObstacle, Restorability, RestoreVersions, StoredBackup, Unchecked, VerifiedChunk,
-    backup_start_time,
+    Audit, BackupPosition, ChunkDownload, ChunkVerifier, Completeness, Continuity, Depth,
+    DownloadResult, FormatError, MAX_METADATA_BYTES, MetadataFile, Recoverer, ReplayObstacle,
+    RestoreVersions, StoredBackup, Unchecked, VerifiedChunk, backup_start_time,
 };
 use crate::model::live::{ErrorReason, RequestError};
 use crate::model::observed::BackupObject;
@@ -25,12 +24,12 @@ pub(crate) struct InspectedBackup {
     pub(crate) is_absent: bool,
     /// `None` if there is no backup for binlogs to continue: it is damaged or still uploading. The
     /// error is the state of any binlogs.
-    position: Option<Result<BackupPosition, Continuity>>,
-    started_at: Option<Timestamp>,
-    finished_at: Option<Timestamp>,
+    pub(super) position: Option<Result<BackupPosition, Continuity>>,
+    pub(super) started_at: Option<Timestamp>,
+    pub(super) finished_at: Option<Timestamp>,
     /// The upper bound for the end of the backup, if `finished_at` is only its lower bound.
-    finished_by: Option<Timestamp>,
-    has_gap_marker: bool,
+    pub(super) finished_by: Option<Timestamp>,
+    pub(super) has_gap_marker: bool,
     pub(super) needs_keyring: bool,
 }
 
@@ -177,28 +176,6 @@ impl InspectedBackup {
     /// Returns the start of the backup, or else its end.
     pub(crate) fn started_at(&self) -> Option<Timestamp> {
         self.started_at.or(self.finished_at)
-    }
-
-    /// Compares the backup with the binlogs in each folder.
-    pub(crate) fn restorability<'a>(
-        &self,
-        folders: impl IntoIterator<Item = &'a mut BinlogFolder>,
-    ) -> Restorability {
-        let binlogs: Vec<BinlogCheck> = match &self.position {
-            Some(position) => folders
-                .into_iter()
-                .map(|folder| folder.compare(position.as_ref(), self.started_at))
-                .collect(),
-            None => Vec::new(),
-        };
-
-        Restorability {
-            finished_at: self.finished_at,
-            finished_by: self.finished_by,
-            data: self.data.clone(),
-            binlogs,
-            pitr_refused: self.has_gap_marker,
-        }
     }
 }
 

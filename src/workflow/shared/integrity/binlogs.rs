@@ -8,12 +8,13 @@ use std::rc::Rc;
 
 use jiff::Timestamp;
 
+use super::backup::InspectedBackup;
 use super::gtid_sets::GtidSetReader;
 use super::objects::{name_object, unexpected_size};
 use crate::integrity::{
     BINLOG_TAIL_BYTES, BackupPosition, BinlogCheck, BinlogComparison, Continuity, GtidSet,
-    PairedBinlogs, Recoverer, StoredBinlog, Unchecked, gtid_cache_key, last_collector_write,
-    last_event_time,
+    PairedBinlogs, Recoverer, Restorability, StoredBinlog, Unchecked, gtid_cache_key,
+    last_collector_write, last_event_time,
 };
 use crate::model::live::RequestError;
 use crate::s3::Bucket;
@@ -247,4 +248,28 @@ fn read_end_times(
         end_times.insert(binlog.key.clone(), end_time);
     }
     Ok(())
+}
+
+impl InspectedBackup {
+    /// Compares the backup with the binlogs in each folder.
+    pub(crate) fn restorability<'a>(
+        &self,
+        folders: impl IntoIterator<Item = &'a mut BinlogFolder>,
+    ) -> Restorability {
+        let binlogs: Vec<BinlogCheck> = match &self.position {
+            Some(position) => folders
+                .into_iter()
+                .map(|folder| folder.compare(position.as_ref(), self.started_at))
+                .collect(),
+            None => Vec::new(),
+        };
+
+        Restorability {
+            finished_at: self.finished_at,
+            finished_by: self.finished_by,
+            data: self.data.clone(),
+            binlogs,
+            pitr_refused: self.has_gap_marker,
+        }
+    }
 }

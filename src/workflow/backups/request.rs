@@ -1,0 +1,24 @@
+//! The input of `leeward backups` without `--verify`.
+
+use crate::kubernetes::KubeOptions;
+use crate::state::RepositoryOptions;
+
+#[derive(Clone)]
+pub(crate) struct BackupsRequest {
+    /// `None` selects the only cluster.
+    pub(crate) cluster: Option<String>,
+    /// Limits the report or the script to these storages, unless it is empty.
+    pub(crate) storages: Vec<String>,
+    /// The storage or target for which to generate a copy script.
+    pub(crate) copy_to: Option<String>,
+    /// Set to print the deletion script. It has the Backups that the user gives up before their time.
+    pub(crate) delete_script: Option<Vec<String>>,
+    /// For a copy: the addresses at which this machine reaches storages, as `[STORAGE=]URL`.
+    pub(crate) endpoints: Vec<String>,
+    /// Whether to use the keys in the cluster's Secrets, to measure the size of each backup or to
+    /// check the sources of a copy.
+    pub(crate) reads_secrets: bool,
+    /// Its time limit also applies to each response of a storage.
+    pub(crate) access: KubeOptions,
+    pub(crate) repository: RepositoryOptions,
+}
