@@ -9,6 +9,7 @@ use super::backup::{BackupSpec, Storage};
 use super::cluster_id::ClusterId;
 use super::incident::Incident;
 use super::location_variable::{VARIABLE, matches_with};
+use super::storage_field::{Content, StorageField};
 use super::substitution::{Substitution, has_ciphertext};
 
 /// The storages of a cluster as Git has them, before variables are substituted.
@@ -52,14 +53,7 @@ pub fn fill_from_live(spec: &BackupSpec, live: &BackupSpec) -> BackupSpec {
         }
 
         let kind = storage.kind().to_owned();
-        for field in [
-            "endpointUrl",
-            "region",
-            "bucket",
-            "container",
-            "prefix",
-            "credentialsSecret",
-        ] {
+        for field in StorageField::names_with(&[Content::Address]) {
             let live_value = live
                 .storages
                 .get(name)

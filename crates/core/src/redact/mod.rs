@@ -26,6 +26,7 @@ mod redactor;
 mod resolved;
 mod sanitize;
 mod secrets;
+mod setting_fields;
 mod source;
 mod spellings;
 mod template;
@@ -37,9 +38,10 @@ pub use names::is_sensitive_key;
 pub use redactor::{Redactor, redact_url_credentials};
 #[doc(hidden)]
 pub use resolved::{Resolved, redact_quoted, secret_filter, trace_sources};
-pub(crate) use resolved::{SETTING_FIELDS, hide_in_object, serialize_quoted, serialize_resolved};
+pub(crate) use resolved::{hide_in_object, serialize_quoted, serialize_resolved};
 pub use sanitize::sanitize_line;
 pub use secrets::{FORGE_TOKENS, is_secret, secret_values};
+pub(crate) use setting_fields::ADDRESS_FIELDS;
 pub(crate) use source::Source;
 
 /// The placeholder for a secret.

@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 
-use super::SETTING_FIELDS;
+use super::ADDRESS_FIELDS;
 use super::declaration::Declaration;
 use super::known_fields::{is_known_field, scalar_text};
 use super::source::{Applier, Source};
@@ -39,7 +39,7 @@ impl Origin {
     /// no storage, and are hidden only if Git shows that a Secret sets them.
     fn outside_git(pointer: &str, source: Source) -> Self {
         let field = pointer.rsplit('/').next().unwrap_or_default();
-        if source.is_public() || !SETTING_FIELDS.contains(&field) {
+        if source.is_public() || !ADDRESS_FIELDS.contains(&field) {
             Self::Public
         } else {
             Self::Unknown

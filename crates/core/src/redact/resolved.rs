@@ -11,6 +11,7 @@ use std::sync::{LazyLock, Mutex, MutexGuard, PoisonError};
 use serde::{Serialize, Serializer};
 use serde_json::Value;
 
+use super::setting_fields::is_setting_field;
 use super::source::Owners;
 use super::{REDACTED, SecretFilter, Source, template};
 use crate::model::backup::Storage;
@@ -21,25 +22,6 @@ use crate::model::observed::BackupObject;
 use crate::model::port_forward::ServicePort;
 use crate::suggestion::ArgumentValue;
 
-/// The fields of Kubernetes objects that hold a setting of a storage.
-pub(crate) const SETTING_FIELDS: [&str; 7] = [
-    "bucket",
-    "container",
-    "credentialsSecret",
-    "destination",
-    "endpointUrl",
-    "prefix",
-    "region",
-];
-/// The fields of backup settings that are shown unless Git has a reference there.
-const OTHER_SETTING_FIELDS: [&str; 5] = [
-    "caBundle",
-    "checksumAlgorithm",
-    "schedule",
-    "storageClass",
-    "storageClassName",
-];
-/// The fields that hold the text of another program, or an image of any container.
 const QUOTED_FIELDS: [&str; 6] = ["comments", "error", "image", "imageID", "message", "note"];
 
 static FILTER: LazyLock<Mutex<SecretFilter>> = LazyLock::new(Mutex::default);
@@ -193,9 +175,7 @@ fn hide_in_field(field: &str, value: &mut Value, endpoint: Option<&str>) {
     let endpoint = own_endpoint.as_deref().or(endpoint);
 
     match value {
-        Value::String(text)
-            if SETTING_FIELDS.contains(&field) || OTHER_SETTING_FIELDS.contains(&field) =>
-        {
+        Value::String(text) if is_setting_field(field) => {
             *text = Resolved::look_up(endpoint, text).to_string();
         }
         Value::String(text) if QUOTED_FIELDS.contains(&field) => *text = redact_quoted(text),

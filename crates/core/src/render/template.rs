@@ -16,7 +16,7 @@ use minijinja::{
 use regex::Regex;
 use serde::Serialize;
 
-use crate::redact::{Resolved, SETTING_FIELDS};
+use crate::redact::{ADDRESS_FIELDS, Resolved};
 use crate::suggestion::quoted;
 
 /// Pairs each file name with the content of that file in `templates/`.
@@ -154,7 +154,7 @@ fn setting_filter(setting: &str, endpoint: &str) -> Value {
 /// The `manifest` filter. Like [`setting_filter`], for each setting in the text of a manifest.
 fn manifest_filter(manifest: &str, endpoint: &str) -> Value {
     static SETTING: LazyLock<Regex> = LazyLock::new(|| {
-        let fields = SETTING_FIELDS.join("|");
+        let fields = ADDRESS_FIELDS.join("|");
         let pattern = format!(r#"(?m)^ *(?:"?(?:{fields})"?|"caBundle": .*"name"): ?"([^"]*)""#);
         Regex::new(&pattern).expect("the pattern is valid")
     });
