@@ -6,8 +6,9 @@ use leeward::cli::{Color, CommandLine, Format};
 use leeward::commands::ErrorAdvice;
 use leeward::console::{Choice, Console, progress, to_ansi};
 use leeward::failure::{FailureKind, hint_of, kind_of};
+use leeward::verbose::Tracer;
 use leeward::workflow::recovery::Undecided;
-use leeward::{commands, report, verbose};
+use leeward::{commands, report};
 
 /// The exit code if stdout cannot be written.
 const WRITE_FAILED: u8 = 4;
@@ -23,10 +24,13 @@ fn main() -> ExitCode {
         Err(error) => return report_parse_error(&error),
     };
 
+    let tracer = Tracer::default();
     if line.verbose {
-        verbose::log_calls(progress::log_line);
+        tracer.install_with_log(progress::log_line);
     } else if progress::can_redraw() && !line.command.reports_own_progress() {
-        verbose::report_latest_call(progress::show_unless_downloading);
+        tracer.install_with_progress(progress::show_unless_downloading);
+    } else {
+        tracer.install();
     }
 
     let console = Console::new(line.color);
@@ -37,7 +41,7 @@ fn main() -> ExitCode {
 
     commands::load_settings(&mut line);
     let result = run(&mut line, &console, now);
-    for note in commands::forward_notes() {
+    for note in tracer.notes() {
         console.note(&report::escaped(&note));
     }
 

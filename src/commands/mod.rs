@@ -46,13 +46,3 @@ pub use dispatch::{execute, is_in_repository, load_settings};
 pub use error_advice::ErrorAdvice;
 #[doc(hidden)]
 pub use hidden_settings::unknown_source_note;
-
-use crate::kubernetes::forwarded_services;
-
-/// Returns a note for each Service that this process has reached through the API server.
-#[doc(hidden)]
-pub fn forward_notes() -> impl Iterator<Item = String> {
-    forwarded_services().into_iter().map(|service| {
-        format!("forwarded a port to {service}, because this machine cannot resolve its name")
-    })
-}

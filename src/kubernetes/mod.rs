@@ -50,7 +50,7 @@ pub use discovery::OpenApiDocuments;
 pub use dry_run::DryRunRequest;
 pub use listing::{ListRequest, ListResult};
 pub use log::{ContainerInstance, LogRequest};
-pub(crate) use port_forward::{ForwardError, PortForward, forwarded_services};
+pub(crate) use port_forward::{ForwardError, PortForward, PortForwards};
 pub use read_request::{ReadDetail, ReadRequest};
 pub use watch::WatchedObject;
 pub use write::CreateOutcome;
@@ -64,6 +64,7 @@ pub struct KubeClient {
     description: String,
     context: Option<String>,
     site: SiteAccess,
+    forwards: PortForwards,
 }
 
 impl KubeClient {
@@ -88,6 +89,7 @@ impl KubeClient {
                 description,
                 context,
                 site: options.site(),
+                forwards: PortForwards::default(),
             }),
             Err(error) => {
                 // As in `drop`: a credential plugin may still hang.
@@ -114,6 +116,16 @@ impl KubeClient {
     /// Returns the kubeconfig context, or `None` for the service account of a pod.
     pub fn context(&self) -> Option<&str> {
         self.context.as_deref()
+    }
+
+    /// Makes the client use the port forwards of the whole command.
+    pub(crate) fn share_forwards(&mut self, forwards: &PortForwards) {
+        self.forwards = forwards.clone();
+    }
+
+    /// Returns the port forwards through which the storages of this site are reached.
+    pub(crate) fn forwards(&self) -> &PortForwards {
+        &self.forwards
     }
 
     pub(crate) fn site(&self) -> &SiteAccess {

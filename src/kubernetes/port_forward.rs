@@ -8,7 +8,7 @@ use std::fs::Permissions;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::pin::pin;
-use std::sync::{Arc, LazyLock, Mutex, MutexGuard, PoisonError, mpsc};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, mpsc};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -37,9 +37,14 @@ const BUFFER_BYTES: usize = 64 * 1024;
 /// How long a failure is reused, so that a check of many backups asks and waits only once.
 const FAILURE_LIFETIME: Duration = Duration::from_secs(5);
 
-static SITES: LazyLock<Memo<SiteAccess, Result<Site, ForwardError>>> = LazyLock::new(Memo::default);
-/// Describes each Service that this process has forwarded a connection to.
-static FORWARDED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
+/// What a command has learned about reaching Services: its connections for port forwards, and the
+/// names that this machine looks up too slowly. Clones share it.
+#[derive(Clone, Default)]
+pub(crate) struct PortForwards {
+    sites: Arc<Memo<SiteAccess, Result<Site, ForwardError>>>,
+    /// Each is `host:port`.
+    slow_lookups: Arc<Mutex<BTreeSet<String>>>,
+}
 
 /// The reason why no port is forwarded.
 #[derive(Debug, Clone)]
@@ -64,7 +69,8 @@ pub(crate) struct PortForward {
 
 /// The connection to one API server, which all forwards to it share.
 struct Site {
-    runtime: Runtime,
+    /// `None` only during `drop`.
+    runtime: Option<Runtime>,
     transport: Transport,
     /// `None` for the service account of a pod.
     context: Option<String>,
@@ -77,33 +83,42 @@ struct Attempt {
     ended: Instant,
 }
 
-/// Describes each Service that this process has reached through a forward.
-pub(crate) fn forwarded_services() -> Vec<String> {
-    lock(&FORWARDED).iter().cloned().collect()
-}
+impl PortForwards {
+    pub(crate) fn is_lookup_slow(&self, server: &str) -> bool {
+        lock(&self.slow_lookups).contains(server)
+    }
 
-impl PortForward {
+    pub(crate) fn record_slow_lookup(&self, server: String) {
+        lock(&self.slow_lookups).insert(server);
+    }
+
     /// Tests that a port can be forwarded, and then accepts connections on a thread of its own.
     pub(crate) fn open(
+        &self,
         access: &SiteAccess,
         service: &ServicePort,
         timeout: Duration,
-    ) -> Result<Self, ForwardError> {
+    ) -> Result<PortForward, ForwardError> {
         let (sender, receiver) = mpsc::channel();
+        let sites = Arc::clone(&self.sites);
         let access = access.clone();
         let service = service.clone();
 
         // The caller may be inside another runtime, where this one cannot block.
         thread::spawn(move || {
-            let site = SITES.get_or_init(access.clone(), || Site::connect(&access));
+            let site = sites.get_or_init(access.clone(), || Site::connect(&access));
             match &*site {
-                Ok(site) => site.runtime.block_on(site.serve(&service, timeout, sender)),
+                Ok(site) => site
+                    .runtime()
+                    .block_on(site.serve(&service, timeout, sender)),
                 Err(error) => drop(sender.send(Err(error.clone()))),
             }
         });
         receiver.recv().expect("the thread always answers")
     }
+}
 
+impl PortForward {
     pub(crate) fn description(&self) -> &str {
         &self.description
     }
@@ -143,10 +158,16 @@ impl Site {
         transport.set_time_limit(Duration::MAX);
         Ok(Self {
             context: connection.context,
-            runtime,
+            runtime: Some(runtime),
             transport,
             last_attempts: Mutex::default(),
         })
+    }
+
+    fn runtime(&self) -> &Runtime {
+        self.runtime
+            .as_ref()
+            .expect("only `drop` takes the runtime")
     }
 
     /// Sends the forward to `sender`, and relays its connections until it is dropped.
@@ -196,7 +217,9 @@ impl Site {
         let listener = UnixListener::bind(&socket).map_err(no_socket)?;
 
         let description = self.describe(service);
-        lock(&FORWARDED).insert(description.clone());
+        tracing::warn!(
+            "forwarded a port to {description}, because this machine cannot resolve its name"
+        );
         let forward = PortForward {
             description,
             socket,
@@ -336,6 +359,15 @@ impl Site {
         match &self.context {
             Some(context) => format!("{service} in context `{context}`"),
             None => service.to_string(),
+        }
+    }
+}
+
+impl Drop for Site {
+    /// Does not wait for the runtime's threads, because a credential plugin may hang on one.
+    fn drop(&mut self) {
+        if let Some(runtime) = self.runtime.take() {
+            runtime.shutdown_background();
         }
     }
 }

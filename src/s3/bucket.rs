@@ -15,6 +15,7 @@ use super::send::send;
 use super::{S3Credentials, S3Location, StalledServers, TlsTrust};
 use crate::failure::Failure;
 use crate::integrity::ExpirationRule;
+use crate::kubernetes::PortForwards;
 use crate::model::live::{ErrorReason, RequestError};
 use crate::redact::Resolved;
 use crate::suggestion::{Flag, Hint, placeholder};
@@ -32,6 +33,7 @@ pub struct Bucket {
     /// How many requests have succeeded. A success makes a failure worth more retries.
     pub(super) successes: AtomicU64,
     pub(super) expiration_rules: OnceLock<Result<Vec<ExpirationRule>, RequestError>>,
+    pub(super) forwards: PortForwards,
     pub(super) connection: Connection,
 }
 
@@ -57,7 +59,8 @@ impl Bucket {
     /// # Errors
     /// Fails if the location or the credentials are invalid, if the CA bundle is missing, or if there
     /// is no route to the storage.
-    pub fn open(
+    pub(crate) fn open_via(
+        forwards: &PortForwards,
         location: &S3Location,
         credentials: &S3Credentials,
         timeout: Duration,
@@ -90,7 +93,8 @@ impl Bucket {
             stalled: StalledServers::default(),
             successes: AtomicU64::new(0),
             expiration_rules: OnceLock::new(),
-            connection: Connection::new(location, timeout)?,
+            forwards: forwards.clone(),
+            connection: Connection::new(forwards, location, timeout)?,
         })
     }
 
@@ -158,8 +162,12 @@ impl Bucket {
 }
 
 impl Connection {
-    pub(super) fn new(location: &S3Location, timeout: Duration) -> Result<Self, RequestError> {
-        let route = Route::find(location, timeout)?;
+    pub(super) fn new(
+        forwards: &PortForwards,
+        location: &S3Location,
+        timeout: Duration,
+    ) -> Result<Self, RequestError> {
+        let route = Route::find(forwards, location, timeout)?;
         Ok(Self {
             client: Client::new(location, route).map_err(setup_error)?,
             runtime: Some(new_runtime().map_err(setup_error)?),

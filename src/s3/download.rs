@@ -143,8 +143,10 @@ impl Bucket {
 
         let mut results = thread::scope(|scope| {
             // A thread that cannot create its client leaves the work to the others.
-            let run_on_new_connection =
-                || Connection::new(&self.location, self.timeout()).map(|new| run_on(&new));
+            let run_on_new_connection = || {
+                Connection::new(&self.forwards, &self.location, self.timeout())
+                    .map(|new| run_on(&new))
+            };
             let others: Vec<_> = (1..thread_count(keys.len()))
                 .map(|_| scope.spawn(run_on_new_connection))
                 .collect();

@@ -4,12 +4,16 @@
 //! A probe sends the requests that a backup would send and returns a log for `diagnose`. It only
 //! reads, unless a write test is requested. Credentials go only to the configured endpoint and are
 //! redacted from its responses. All public functions block; async code stays inside this module.
+//!
+//! A storage can be a Service that this machine reaches only through a port forward. So leeward calls
+//! the functions that end in `_via`, which take the port forwards of the command.
 
 mod admin;
 mod bucket;
 mod certificate;
 mod client;
 pub(crate) mod cloud_credentials;
+mod compat;
 mod connectivity;
 mod credentials;
 mod credentials_file;
@@ -51,6 +55,7 @@ use std::time::{Duration, Instant};
 use jiff::Timestamp;
 
 use crate::failure::Failure;
+use crate::kubernetes::PortForwards;
 use crate::model::probe::{ProbeFinding, ProbeLog};
 use crate::parallel;
 use probe_recorder::ProbeRecorder;
@@ -58,14 +63,17 @@ use route::{Route, RouteError};
 use runtime::block_on;
 use send::time_left;
 
-pub use admin::{Account, MinioAdmin, is_access_key_rejected};
+pub(crate) use admin::is_access_key_rejected_via;
+pub use admin::{Account, MinioAdmin};
 pub use bucket::{Bucket, TimeLimits};
+pub use compat::{is_access_key_rejected, probe, test_permissions};
 pub use credentials::S3Credentials;
 pub use download::{ObjectSink, object_too_large};
 pub use list_page::FolderListing;
 pub(crate) use list_query::ListQuery;
 pub use location::{AddressingStyle, S3Location, TlsTrust, UnsupportedStorage};
-pub use permissions::{OperationTest, PermissionReport, test_permissions};
+pub(crate) use permissions::test_permissions_via;
+pub use permissions::{OperationTest, PermissionReport};
 pub use policy::backup_policy;
 pub(crate) use sign::hex;
 pub(crate) use stalled::StalledServers;
@@ -76,18 +84,20 @@ pub use storage_probe::{StorageProbe, test_object_name};
 /// # Errors
 /// An entry is an error only if no request could be made, for example because the CA bundle is
 /// invalid.
-pub fn probe(
+pub(crate) fn probe_via(
+    forwards: &PortForwards,
     requests: &[StorageProbe],
     timeout: Duration,
     now: Timestamp,
 ) -> Vec<Result<ProbeLog, Failure>> {
     let deadline = Instant::now() + timeout;
     parallel::map_on_threads(requests.len(), requests, |request| {
-        block_on(probe_location(request, deadline, now))?
+        block_on(probe_location(forwards, request, deadline, now))?
     })
 }
 
 async fn probe_location(
+    forwards: &PortForwards,
     request: &StorageProbe,
     deadline: Instant,
     now: Timestamp,
@@ -109,7 +119,7 @@ async fn probe_location(
     }
 
     let endpoint = &request.location.endpoint;
-    match Route::find(&request.location, time_left(deadline)) {
+    match Route::find(forwards, &request.location, time_left(deadline)) {
         Ok(Route::Direct) => {
             if connectivity::probe_connection(endpoint, deadline, &mut recorder).await {
                 http_probe::run(request, Route::Direct, deadline, now, &mut recorder).await?;

@@ -18,6 +18,7 @@ use super::runtime::block_on;
 use super::send::{send, time_left};
 use super::{ListQuery, S3Credentials, S3Location};
 use crate::failure::Failure;
+use crate::kubernetes::PortForwards;
 use crate::model::permission::Permission;
 
 const MAX_CONCURRENT_LOCATIONS: usize = 8;
@@ -55,7 +56,8 @@ pub struct PermissionReport {
 ///
 /// # Errors
 /// Fails if a location or the credentials cannot be used to build a request.
-pub fn test_permissions(
+pub(crate) fn test_permissions_via(
+    forwards: &PortForwards,
     locations: &[S3Location],
     credentials: &S3Credentials,
     object_name: &str,
@@ -65,7 +67,10 @@ pub fn test_permissions(
     let deadline = Instant::now() + timeout;
     let tests = locations.iter().map(|location| async move {
         let outside_location = location_outside(location, locations, object_name);
-        let client = Client::new(location, Route::find(location, time_left(deadline))?)?;
+        let client = Client::new(
+            location,
+            Route::find(forwards, location, time_left(deadline))?,
+        )?;
         let signer = RequestSigner::new(location, Some(credentials), now)?;
         let mut report = test_location(&client, &signer, object_name, deadline).await;
         let outside_listing = send(

@@ -3,8 +3,7 @@
 //! A proxy or a forward can fail by itself. So behind either, a broken connection is no evidence about
 //! the storage.
 
-use std::collections::BTreeSet;
-use std::sync::{Mutex, mpsc};
+use std::sync::mpsc;
 use std::thread;
 use std::time::Duration;
 
@@ -15,7 +14,7 @@ use super::resolver::ServiceResolver;
 use super::response::S3Response;
 use crate::failure::{Failure, external};
 use crate::http_client;
-use crate::kubernetes::{ForwardError, PortForward, is_in_pod};
+use crate::kubernetes::{ForwardError, PortForward, PortForwards, is_in_pod};
 use crate::model::live::{ErrorReason, RequestError};
 use crate::model::location::Endpoint;
 use crate::model::port_forward::ServicePort;
@@ -23,9 +22,6 @@ use crate::suggestion::{Flag, Hint, placeholder};
 
 /// A name in `.local` fails only after multicast DNS has timed out.
 const MAX_LOOKUP_TIME: Duration = Duration::from_secs(2);
-
-/// The servers whose lookup took too long, so that a run waits for each only once.
-static SLOW_LOOKUPS: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
 
 pub(super) enum Route {
     Direct,
@@ -45,14 +41,18 @@ pub(super) enum RouteError {
 
 impl Route {
     /// Forwards a port only to a Service that this machine cannot resolve. That may take `timeout`.
-    pub(super) fn find(location: &S3Location, timeout: Duration) -> Result<Self, RouteError> {
+    pub(super) fn find(
+        forwards: &PortForwards,
+        location: &S3Location,
+        timeout: Duration,
+    ) -> Result<Self, RouteError> {
         let endpoint = &location.endpoint;
         let mut forward_failure = None;
 
         if let Some(service) = endpoint.service_port() {
-            let is_resolvable = look_up(endpoint, timeout);
+            let is_resolvable = look_up(forwards, endpoint, timeout);
             if is_resolvable != Some(true) {
-                match forward(endpoint, &service, timeout) {
+                match forward(forwards, endpoint, &service, timeout) {
                     Ok(Some(forward)) => return Ok(Self::Forward(forward)),
                     Ok(None) => {}
                     // A slow lookup may still succeed.
@@ -156,9 +156,9 @@ impl From<RouteError> for RequestError {
 }
 
 /// Returns whether this machine resolves the endpoint, or `None` if the lookup takes too long.
-fn look_up(endpoint: &Endpoint, timeout: Duration) -> Option<bool> {
-    let slow_lookups = || SLOW_LOOKUPS.lock().expect("no thread panics with the lock");
-    if slow_lookups().contains(&endpoint.server()) {
+fn look_up(forwards: &PortForwards, endpoint: &Endpoint, timeout: Duration) -> Option<bool> {
+    // A run waits for each slow name only once.
+    if forwards.is_lookup_slow(&endpoint.server()) {
         return None;
     }
 
@@ -169,13 +169,14 @@ fn look_up(endpoint: &Endpoint, timeout: Duration) -> Option<bool> {
 
     let result = receiver.recv_timeout(MAX_LOOKUP_TIME.min(timeout / 2)).ok();
     if result.is_none() {
-        slow_lookups().insert(endpoint.server());
+        forwards.record_slow_lookup(endpoint.server());
     }
     result
 }
 
 /// Returns `None` if the failure to resolve the name is the whole explanation.
 fn forward(
+    forwards: &PortForwards,
     endpoint: &Endpoint,
     service: &ServicePort,
     timeout: Duration,
@@ -193,7 +194,7 @@ fn forward(
         return no_forward("no single site is selected", Some(hint));
     };
 
-    match PortForward::open(site, service, timeout) {
+    match forwards.open(site, service, timeout) {
         Ok(forward) => Ok(Some(forward)),
         Err(ForwardError::Absent(_)) if !service.is_certain => Ok(None),
         Err(ForwardError::Absent(message)) => {

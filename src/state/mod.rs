@@ -13,6 +13,7 @@ pub(crate) mod config;
 pub(crate) mod credentials_file;
 pub(crate) mod deployment;
 pub(crate) mod incidents;
+mod live_clusters;
 mod options;
 mod probe_cache;
 pub(crate) mod provenance;
@@ -24,6 +25,7 @@ pub(crate) mod unread;
 mod workspace;
 
 pub(crate) use deployment::Deployment;
+pub(crate) use live_clusters::Declared;
 pub use options::{BuildOptions, RepositoryOptions};
 pub(crate) use probe_cache::ProbeCache;
 pub(crate) use sites::Sites;

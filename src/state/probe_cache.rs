@@ -12,12 +12,13 @@ use secrecy::ExposeSecret as _;
 use sha2::{Digest as _, Sha256};
 
 use crate::failure::Failure;
+use crate::kubernetes::PortForwards;
 use crate::memo::Memo;
 use crate::model::finding::Finding;
 use crate::model::probe::ProbeLog;
 use crate::parallel;
 use crate::redact::Resolved;
-use crate::s3::{AddressingStyle, StalledServers, StorageProbe, probe};
+use crate::s3::{AddressingStyle, StalledServers, StorageProbe, probe_via};
 
 type ProbeResult = Result<ProbeLog, Failure>;
 
@@ -25,8 +26,8 @@ type ProbeResult = Result<ProbeLog, Failure>;
 /// its health checks, and hang on every bucket.
 const TIMEOUT_AFTER_STALL: Duration = Duration::from_secs(2);
 
-#[derive(Default)]
 pub(crate) struct ProbeCache {
+    pub(crate) forwards: PortForwards,
     /// The first probe of each server.
     by_server: Memo<String, ProbeResult>,
     by_request: Memo<Vec<u8>, ProbeResult>,
@@ -36,7 +37,17 @@ pub(crate) struct ProbeCache {
 }
 
 impl ProbeCache {
-    /// Like [`probe`], but reuses earlier results.
+    pub(crate) fn new(forwards: &PortForwards) -> Self {
+        Self {
+            forwards: forwards.clone(),
+            by_server: Memo::default(),
+            by_request: Memo::default(),
+            stalled: StalledServers::default(),
+            proxy_findings: Mutex::default(),
+        }
+    }
+
+    /// Like [`probe_via`], but reuses earlier results.
     pub(crate) fn probe(
         &self,
         requests: &[StorageProbe],
@@ -73,7 +84,8 @@ impl ProbeCache {
         }
 
         let started = Instant::now();
-        let result = probe(std::slice::from_ref(request), timeout, now).remove(0);
+        let result =
+            probe_via(&self.forwards, std::slice::from_ref(request), timeout, now).remove(0);
         if started.elapsed() >= timeout {
             self.stalled.insert(&request.location);
         }

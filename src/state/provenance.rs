@@ -12,7 +12,7 @@ use crate::model::config::Config;
 use crate::model::live::ReadResult;
 use crate::model::object::ObjectId;
 use crate::model::observed::ClusterState;
-use crate::provenance::{LiveCluster, LiveView, Provenance, RepositoryFacts, Source};
+use crate::provenance::{FoundObjects, LiveView, Provenance, RepositoryFacts, Source};
 
 pub(crate) type Provenances = BTreeMap<ClusterId, Provenance>;
 
@@ -159,8 +159,8 @@ impl SiteObjects {
         }
     }
 
-    fn with_cluster<'a>(&'a self, state: &'a ClusterState) -> LiveCluster<'a> {
-        LiveCluster {
+    fn with_cluster<'a>(&'a self, state: &'a ClusterState) -> FoundObjects<'a> {
+        FoundObjects {
             state,
             objects: &self.controllers,
         }

@@ -6,13 +6,13 @@ use std::time::Duration;
 use super::deployment::{ClusterSet, SurveyedFleet};
 use super::remotes::{BaseRemotes, FetchLimits, Fetcher, NoRemotes};
 use super::shared_repository::SharedRepository;
-use super::sites::{BackupCache, ClusterSelector, ConnectedCluster, LiveCluster};
+use super::sites::{ClusterSelector, ConnectedCluster};
 use super::unread::{UnreadReason, UnreadSource};
 use super::{BuildOptions, Deployment, ProbeCache, RepositoryOptions, Sites};
 use crate::builder::{Builder, BuilderChoice};
 use crate::errors::{borrow_result, clone_error, to_failure};
 use crate::git::{Base, Repository};
-use crate::kubernetes::KubeOptions;
+use crate::kubernetes::{KubeOptions, PortForwards};
 use crate::model::cluster::ClusterId;
 use crate::model::config::Config;
 use crate::model::selector::Selector;
@@ -75,6 +75,7 @@ impl Workspace {
         let shared = Arc::new(SharedRepository::new(repository.path.clone()));
         let fetcher = Arc::new(Fetcher::new(Arc::clone(&shared), limits));
         let remotes = BaseRemotes::new(Arc::clone(&fetcher), repository.base.clone());
+        let sites = Sites::default();
         let workspace = Self {
             repository: shared,
             builder: build
@@ -82,8 +83,8 @@ impl Workspace {
                 .with_remotes(Arc::new(remotes))
                 .with_optional_charts(true),
             fetcher: Some(fetcher),
-            sites: Sites::default(),
-            probes: Arc::default(),
+            probes: Arc::new(ProbeCache::new(sites.forwards())),
+            sites,
             deployments: Arc::default(),
             base_revision: repository.base.clone(),
             base: OnceLock::new(),
@@ -181,6 +182,10 @@ impl Workspace {
 
     pub(crate) fn sites(&self) -> &Sites {
         &self.sites
+    }
+
+    pub(crate) fn forwards(&self) -> &PortForwards {
+        self.sites.forwards()
     }
 
     /// Returns the base. It stays at the commit of the first call, even if its branch moves.
@@ -300,31 +305,6 @@ impl Workspace {
             access: access.clone(),
         };
         selector.connect()
-    }
-
-    /// Reads a cluster and its Backups. `flags` are those that selected it.
-    pub(crate) fn read_cluster(
-        &self,
-        connected: &ConnectedCluster,
-        flags: &KubeOptions,
-        lists: &BackupCache,
-    ) -> anyhow::Result<LiveCluster> {
-        let ConnectedCluster {
-            client,
-            namespace,
-            name,
-            id,
-            ..
-        } = connected;
-        // Another site can have a cluster of this name, so never rely on the current context.
-        let access = KubeOptions {
-            context: client.context().map(str::to_owned),
-            ..flags.clone()
-        };
-
-        let mut cluster = lists.read_cluster(client, access, namespace, name)?;
-        cluster.selector = connected.qualified_name().unwrap_or(cluster.selector);
-        Ok(cluster.run_by(id.as_ref().and_then(|id| self.operator_version(id))))
     }
 
     /// Returns the fleet of the base. A repository that cannot be read becomes an unread source.

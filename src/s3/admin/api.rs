@@ -11,6 +11,7 @@ use serde_json::Value;
 
 use super::encryption::{decrypt, encrypt};
 use crate::failure::Failure;
+use crate::kubernetes::PortForwards;
 use crate::model::live::{ErrorReason, RequestError};
 use crate::redact::redact_quoted;
 use crate::s3::client::Client;
@@ -28,6 +29,7 @@ use crate::suggestion::{Flag, Hint, placeholder};
 const MAX_RESPONSE_BYTES: usize = 1024 * 1024;
 
 pub(super) struct AdminApi<'a> {
+    pub(super) forwards: PortForwards,
     pub(super) location: &'a S3Location,
     pub(super) credentials: &'a S3Credentials,
     /// The deadline for all requests together.
@@ -94,7 +96,7 @@ impl AdminApi<'_> {
         &self,
         build_request: impl FnOnce(&RequestSigner) -> S3Request,
     ) -> Result<AdminResponse, RequestError> {
-        let client = new_client(self.location, time_left(self.deadline))?;
+        let client = new_client(&self.forwards, self.location, time_left(self.deadline))?;
         let signer = RequestSigner::new(self.location, Some(self.credentials), self.now)
             .map_err(setup_error)?;
         let request = build_request(&signer);
@@ -165,8 +167,12 @@ impl AdminResponse {
 }
 
 /// Returns a client for the server. An invalid proxy is a mistake in the input, not a failed request.
-pub(super) fn new_client(location: &S3Location, timeout: Duration) -> Result<Client, RequestError> {
-    let route = Route::find(location, timeout).map_err(|error| match error {
+pub(super) fn new_client(
+    forwards: &PortForwards,
+    location: &S3Location,
+    timeout: Duration,
+) -> Result<Client, RequestError> {
+    let route = Route::find(forwards, location, timeout).map_err(|error| match error {
         RouteError::InvalidProxy(failure) => setup_error(failure),
         other => other.into(),
     })?;

@@ -8,6 +8,7 @@ use reqwest::Method;
 use secrecy::SecretString;
 
 use super::api::{new_client, require_response, setup_error};
+use crate::kubernetes::PortForwards;
 use crate::model::live::{ErrorReason, RequestError};
 use crate::s3::request::{RequestSigner, S3Request};
 use crate::s3::request_kind::RequestKind;
@@ -22,7 +23,8 @@ use crate::s3::{S3Credentials, S3Location};
 ///
 /// # Errors
 /// Fails if the response is missing or inconclusive.
-pub fn is_access_key_rejected(
+pub(crate) fn is_access_key_rejected_via(
+    forwards: &PortForwards,
     location: &S3Location,
     access_key: &SecretString,
     timeout: Duration,
@@ -36,7 +38,7 @@ pub fn is_access_key_rejected(
         is_from_environment: false,
     };
 
-    let client = new_client(location, timeout)?;
+    let client = new_client(forwards, location, timeout)?;
     let signer = RequestSigner::new(location, Some(&credentials), now).map_err(setup_error)?;
     let request = signer.sign(S3Request::unsigned(
         RequestKind::Admin,

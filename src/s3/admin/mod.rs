@@ -22,10 +22,11 @@ use super::policy::{denies_key_creation, deny_key_creation};
 use super::request::{RequestSigner, S3Request};
 use super::request_kind::RequestKind;
 use super::{S3Credentials, S3Location};
+use crate::kubernetes::PortForwards;
 use crate::model::live::{ErrorReason, RequestError};
 use crate::suggestion::{Flag, Hint, placeholder};
 use api::{AdminApi, unreadable_response};
-pub use key_status::is_access_key_rejected;
+pub(crate) use key_status::is_access_key_rejected_via;
 
 /// The display name of every access key that leeward creates.
 const KEY_NAME: &str = "leeward";
@@ -53,13 +54,15 @@ impl<'a> MinioAdmin<'a> {
     ///
     /// # Errors
     /// Fails if the server is not MinIO, is not ready, or does not respond.
-    pub fn connect(
+    pub(crate) fn connect_via(
+        forwards: &PortForwards,
         location: &'a S3Location,
         admin_credentials: &'a S3Credentials,
         timeout: Duration,
         now: Timestamp,
     ) -> Result<Self, RequestError> {
         let api = AdminApi {
+            forwards: forwards.clone(),
             location,
             credentials: admin_credentials,
             deadline: Instant::now() + timeout,

@@ -18,6 +18,8 @@ pub(crate) struct BackupCache(
 );
 
 impl BackupCache {
+    /// Reads a cluster that Git does not declare. `Workspace::read_cluster` reads any other.
+    ///
     /// # Errors
     /// Fails if the cluster does not exist, or if it or its Backups cannot be read.
     pub(crate) fn read_cluster(

@@ -3,17 +3,18 @@
 use std::ops::{Deref, DerefMut};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use crate::kubernetes::{KubeClient, KubeOptions};
+use crate::kubernetes::{KubeClient, KubeOptions, PortForwards};
 
 /// An idle client keeps its sockets, which count against the limit of open files.
 const MAX_IDLE_CLIENTS: usize = 16;
 
-/// The connections of one command. Clones share them.
+/// The connections and the port forwards of one command. Clones share them.
 ///
 /// A client serves one thread at a time, so a context has more than one only during parallel work.
 #[derive(Clone, Default)]
 pub(crate) struct Sites {
     idle: Arc<Mutex<Vec<(KubeOptions, KubeClient)>>>,
+    forwards: PortForwards,
 }
 
 /// A client that returns to its [`Sites`] when it is dropped.
@@ -27,15 +28,20 @@ pub(crate) struct Connection {
 impl Sites {
     /// Returns a client whose time limit starts now. Sends no request.
     pub(crate) fn connect(&self, access: &KubeOptions) -> anyhow::Result<Connection> {
-        let client = match self.take_idle(access) {
+        let mut client = match self.take_idle(access) {
             Some(client) => client,
             None => KubeClient::connect(access)?,
         };
+        client.share_forwards(&self.forwards);
         Ok(Connection {
             client: Some(client),
             access: access.clone(),
             sites: self.clone(),
         })
+    }
+
+    pub(crate) fn forwards(&self) -> &PortForwards {
+        &self.forwards
     }
 
     fn take_idle(&self, access: &KubeOptions) -> Option<KubeClient> {

@@ -12,9 +12,9 @@ use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::live::ErrorReason;
 use crate::model::object::{PXC_GROUP, RESTORE_KIND};
 use crate::model::observed::{BackupObject, ClusterState};
-use crate::model::version::{Version, remove_ignored_token};
+use crate::model::version::remove_ignored_token;
 
-/// A live cluster. A part that was not read is empty, and `unchecked` has the reason.
+/// A live cluster, which the `Workspace` creates. A part that was not read is empty, and `unchecked` has the reason.
 #[derive(Clone)]
 pub(crate) struct LiveCluster {
     /// The value of `--cluster` that selects it.
@@ -25,7 +25,7 @@ pub(crate) struct LiveCluster {
     pub(crate) state: ClusterState,
     /// The live backup settings.
     pub(crate) spec: BackupSpec,
-    /// The settings in Git with the site's values. Without [`Self::declared_as`], the live ones.
+    /// The settings in Git with the site's values. If Git was not built, the live ones.
     pub(crate) intended: BackupSpec,
     pub(crate) versions: RestoreVersions,
     /// Oldest first.
@@ -35,14 +35,18 @@ pub(crate) struct LiveCluster {
 
 impl LiveCluster {
     /// `backups` may include those of other clusters in the namespace.
-    pub(crate) fn new(access: KubeOptions, state: &ClusterState, backups: &[BackupObject]) -> Self {
+    pub(in crate::state) fn new(
+        access: KubeOptions,
+        state: &ClusterState,
+        backups: &[BackupObject],
+    ) -> Self {
         let mut cluster = Self::empty(access, &state.meta.namespace, &state.meta.name);
         cluster.set_state(state);
         cluster.set_backups(backups);
         cluster
     }
 
-    pub(crate) fn from_observation(
+    pub(in crate::state) fn from_observation(
         id: &ClusterId,
         observation: &Observation,
         access: KubeOptions,
@@ -106,16 +110,10 @@ impl LiveCluster {
             .sort_by_cached_key(|backup| (backup.meta.created_at, backup.meta.name.clone()));
     }
 
-    /// Adds the settings that Git has for the cluster.
-    pub(crate) fn declared_as(mut self, declared: &Cluster) -> Self {
+    /// Replaces live settings that are invalid with those in Git, which still say when backups are due.
+    pub(crate) fn assume_settings_of(&mut self, declared: &Cluster) {
+        self.spec = declared.backup.clone();
         self.intended = declared.backup_on_site(&self.spec);
-        self
-    }
-
-    /// Adds the version of the operator, which the cluster object does not show.
-    pub(crate) fn run_by(mut self, operator: Option<Version>) -> Self {
-        self.versions.operator = operator;
-        self
     }
 
     /// Records the reason why a part of the cluster was not read.

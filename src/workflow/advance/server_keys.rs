@@ -94,9 +94,10 @@ fn read_state(
     };
 
     let settings = snapshot.key_settings();
+    let forwards = snapshot.workspace.forwards();
     let namespace = task.cluster.id.namespace.as_deref();
     let site = snapshot.access(task.cluster).site();
-    let keys = OwnedKeys::of_storage(storage, namespace, site, &settings, snapshot.now)?;
+    let keys = OwnedKeys::of_storage(forwards, storage, namespace, site, &settings, snapshot.now)?;
     let creator = (snapshot.repository).key_creator(&tip, &snapshot.base.commit, &incident.id)?;
     // 0.2.0 recorded no creator. Only the keys of `advance` come with a diagnosis.
     let is_creator = creator.map_or(!incident.cause.name.is_empty(), |creator| {
@@ -132,9 +133,16 @@ pub(super) fn delete_unused(observer: &Observer<'_>, remote: &Remote<'_>, log: &
     }
 
     let settings = snapshot.key_settings();
+    let forwards = snapshot.workspace.forwards();
     for (endpoint, (storage, namespace, site)) in servers {
-        let result = match OwnedKeys::of_storage(storage, namespace, site, &settings, snapshot.now)
-        {
+        let result = match OwnedKeys::of_storage(
+            forwards,
+            storage,
+            namespace,
+            site,
+            &settings,
+            snapshot.now,
+        ) {
             Ok(keys) => keys.delete_unused(snapshot.workspace, remote),
             // Without credentials for a server, the job has created no key there.
             Err(Failure {

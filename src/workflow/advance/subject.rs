@@ -12,6 +12,7 @@ use crate::model::incident::Stage;
 use crate::model::observed::BackupObject;
 use crate::model::placement::Placement;
 use crate::model::server_id::SiteId;
+use crate::state::Declared;
 use crate::state::sites::LiveCluster;
 use crate::suggestion::{Arguments, Flag, Subcommand, SuggestedCommand};
 use crate::workflow::recovery::WatchedCluster;
@@ -31,13 +32,17 @@ impl<'a> Subject<'a> {
     pub(super) fn from_git(snapshot: &'a Snapshot<'a>, cluster: &'a Cluster) -> Self {
         let access = snapshot.access(cluster);
         let live = snapshot.observation(cluster).ok().map(|observation| {
-            let mut live = LiveCluster::from_observation(&cluster.id, observation, access.clone());
-            // If the live settings are invalid, Git still says which backups are due.
+            let declared = Declared::Built(cluster);
+            let mut live = snapshot.workspace.observed_cluster(
+                &cluster.id,
+                declared,
+                access.clone(),
+                observation,
+            );
             if !live.unchecked.is_empty() {
-                live.spec = cluster.backup.clone();
+                live.assume_settings_of(cluster);
             }
-            live.declared_as(cluster)
-                .run_by(snapshot.workspace.operator_version(&cluster.id))
+            live
         });
 
         Self {
@@ -62,7 +67,8 @@ impl<'a> Subject<'a> {
             cluster,
             name: watched.display_name(),
             access: watched.live.access.clone(),
-            live: Some(LiveCluster::new(
+            live: Some(snapshot.workspace.live_cluster(
+                Declared::Unknown,
                 watched.live.access.clone(),
                 &watched.live.state,
                 backups,

@@ -8,23 +8,25 @@ use super::versions::Operator;
 use super::{restore, warnings};
 use crate::integrity::{RestoreVersions, Unchecked};
 use crate::model::live::ErrorReason;
+use crate::model::version::VersionRules;
 use crate::preview::restore::RestoreEvidence;
 use crate::readiness::{
     CheckKind, RestoreRehearsal, check_paused_binlogs, judge_spelling_with_crds,
     warn_missing_zone_files,
 };
 use crate::report::{ClusterIdentity, ClusterReadiness, FindingReport, IncidentSummary};
-use crate::state::sites::{LiveCluster, access_for};
+use crate::state::Declared;
+use crate::state::sites::access_for;
 use crate::workflow::recovery::RehearsedCluster;
 
 impl Checker<'_> {
     pub(super) fn check(&self, rehearsed: &RehearsedCluster) -> ClusterReadiness {
         let cluster = &rehearsed.cluster;
         let config = &self.rehearsal.config;
-        let mut live = self.connect(rehearsed);
-
         let deployment = self.workspace.deployment(&self.rehearsal.base);
         let rules = deployment.operator_rules(None, config, cluster).ok();
+        let mut live = self.connect(rehearsed, rules);
+
         let version = rules.and_then(|rules| RestoreVersions::from_rules(rules).operator);
         let mut operator = Operator::from_git(self, &cluster.id, version);
         let mut restore = match &mut live {
@@ -102,7 +104,12 @@ impl Checker<'_> {
         }
     }
 
-    fn connect(&self, rehearsed: &RehearsedCluster) -> Result<ReadCluster, Unchecked> {
+    /// `rules` is `None` if the versions in Git contradict each other.
+    fn connect(
+        &self,
+        rehearsed: &RehearsedCluster,
+        rules: Option<VersionRules>,
+    ) -> Result<ReadCluster, Unchecked> {
         let config = &self.rehearsal.config;
         let Some(flags) = &self.request.access else {
             let hint = "add `--context NAME`, or name the contexts in leeward.yaml";
@@ -114,8 +121,13 @@ impl Checker<'_> {
 
         let id = &rehearsed.cluster.id;
         let observation = &self.rehearsal.observations.clusters[id];
-        let mut cluster =
-            LiveCluster::from_observation(id, observation, access_for(config, id, flags));
+        let declared = rules.map_or(Declared::Unknown, |rules| {
+            Declared::Planned(&rehearsed.cluster, rules)
+        });
+        let access = access_for(config, id, flags);
+        let mut cluster = self
+            .workspace
+            .observed_cluster(id, declared, access, observation);
         cluster.selector = id.to_string();
 
         let is_absent = observation

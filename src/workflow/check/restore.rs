@@ -85,8 +85,6 @@ pub(super) fn check_live(
     live: &mut ReadCluster,
     rules: Option<VersionRules>,
 ) -> RestoreOutcome {
-    live.cluster.versions.operator =
-        rules.and_then(|rules| RestoreVersions::from_rules(rules).operator);
     let mut backup_checker = create_backup_checker(checker);
     let verification =
         verify_connected(&live.cluster, false, &mut live.client, &mut backup_checker);

@@ -19,7 +19,9 @@ use crate::model::object::ObjectId;
 use crate::parallel;
 use crate::readiness::{CheckKind, CheckResult, missing_schedule};
 use crate::report::{ClusterIdentity, ClusterReadiness, FindingReport};
-use crate::state::sites::{LiveCluster, UnlistedSite};
+use crate::state::Declared;
+use crate::state::ProbeCache;
+use crate::state::sites::UnlistedSite;
 use crate::state::unread::{UnreadReason, UnreadSource};
 use crate::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand, placeholder};
 use crate::workflow::recovery::WatchedCluster;
@@ -232,7 +234,12 @@ fn connect(checker: &Checker<'_>, watched: &WatchedCluster) -> Result<ReadCluste
         message: error.message,
         hint: error.hint,
     })?;
-    let cluster = LiveCluster::new(live.access.clone(), &live.state, &backups);
+    let cluster = checker.workspace.live_cluster(
+        Declared::Unknown,
+        live.access.clone(),
+        &live.state,
+        &backups,
+    );
     ReadCluster::connect(checker.workspace.sites(), cluster)
 }
 
@@ -284,7 +291,11 @@ fn without_keys<'a>(checker: &Checker<'a>) -> Checker<'a> {
     let hint = Hint::from("grant `get` on the Secrets of the cluster's storages");
     let keys = StorageKeys::new(false, request.build.timeout).with_hint(hint);
     Checker {
-        prober: Prober::new(keys.clone(), clock, Arc::default()),
+        prober: Prober::new(
+            keys.clone(),
+            clock,
+            Arc::new(ProbeCache::new(workspace.forwards())),
+        ),
         keys,
         ..Checker::new(workspace, request, rehearsal, None, clock)
     }

@@ -15,6 +15,7 @@ use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::name::closest_name;
 use crate::model::server_id::ServerId;
 use crate::report::{DiagnosedCluster, DiagnosisList, SuggestedRecovery};
+use crate::state::ProbeCache;
 use crate::state::Workspace;
 use crate::state::deployment::ClusterSet;
 use crate::state::sites::{AllClusters, Visited};
@@ -52,7 +53,8 @@ pub(crate) fn run_all(
         keep_clusters_with(&mut clusters, storage)?;
     }
 
-    let shared = SharedReads::for_several(workspace, Arc::default());
+    let shared =
+        SharedReads::for_several(workspace, Arc::new(ProbeCache::new(workspace.forwards())));
     let results = clusters.visit(|live, selector, access| {
         let mut request = request.clone();
         request.options.access_flags = access.to_flags();

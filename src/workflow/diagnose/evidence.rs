@@ -86,15 +86,9 @@ pub(super) fn collect(
     };
     if let Some(cluster) = cluster.or(connected.as_mut()) {
         let id = cluster.id.clone();
-        let operator_version = cluster
-            .id
-            .as_ref()
-            .and_then(|id| shared.workspace.operator_version(id));
         let mut live = live::collect(options, cluster, subject, now, bundle.as_mut())?;
-        live.access.operator_version = operator_version;
-        if let Some(id) = id {
-            live.access.add_paused_binlog_storage(shared.workspace, &id);
-        }
+        live.access.id = id;
+        live.access.add_paused_binlog_storage(shared.workspace);
         logs.extend(live.logs);
         secrets = live.secrets;
         identity_note = live.identity_note;
@@ -201,7 +195,12 @@ fn run_probes(
 
     Ok(match (&options.probe.scope, inputs.observed) {
         (ProbeScope::Off, _) => Vec::new(),
-        (ProbeScope::Url(url), _) => vec![probe::probe_url(url, &on_site, now)?],
+        (ProbeScope::Url(url), _) => vec![probe::probe_url(
+            shared.workspace.forwards(),
+            url,
+            &on_site,
+            now,
+        )?],
         // `observed` can also come from a bundle, whose storages are not probed.
         (_, Some(observed)) if options.live.is_some() => {
             // Reading the cluster and probing share one time limit.

@@ -9,9 +9,8 @@ use super::probe::load_keys;
 use super::{DiagnosisOptions, ProbeScope, SharedReads};
 use crate::diagnose::Observed;
 use crate::integrity::CheckedBackups;
-use crate::kubernetes::{KubeClient, KubeOptions};
+use crate::kubernetes::KubeClient;
 use crate::model::cluster::ClusterId;
-use crate::model::version::Version;
 use crate::state::Workspace;
 use crate::state::sites::LiveCluster;
 use crate::workflow::shared::integrity::{
@@ -24,17 +23,19 @@ pub(super) struct ClusterAccess<'a> {
     pub(super) client: &'a mut KubeClient,
     /// The objects before masking, which could change the location of a backup.
     pub(super) unmasked: Observed,
-    pub(super) operator_version: Option<Version>,
+    /// `None` if Git does not have the cluster.
+    pub(super) id: Option<ClusterId>,
 }
 
 impl ClusterAccess<'_> {
     /// Takes the binlog storage from Git if the live cluster names none. The Helm chart omits it while
     /// point-in-time recovery is off, but the binlogs there still continue the backups.
-    pub(super) fn add_paused_binlog_storage(&mut self, workspace: &Workspace, id: &ClusterId) {
+    pub(super) fn add_paused_binlog_storage(&mut self, workspace: &Workspace) {
         let spec = &mut self.unmasked.backup_spec;
         if spec
             .as_ref()
             .is_some_and(|spec| spec.pitr.storage.is_none())
+            && let Some(id) = &self.id
             && let Ok(declared) = workspace.load_clusters(&[id.to_string()])
             && let Ok(cluster) = declared.select_one(&[id.to_string()])
         {
@@ -46,7 +47,8 @@ impl ClusterAccess<'_> {
 pub(super) struct StoredBackupCheck<'a> {
     access: ClusterAccess<'a>,
     keys: StorageKeys,
-    flags: KubeOptions,
+    /// `None` if the cluster object was not read.
+    live: Option<LiveCluster>,
     deadline: Instant,
 }
 
@@ -89,25 +91,30 @@ impl<'a> StoredBackupCheck<'a> {
             keys = keys.with_stalled_servers(probes.stalled.clone());
         }
 
+        let live = access.unmasked.cluster.as_ref().map(|state| {
+            let flags = options.live.clone().unwrap_or_default();
+            let declared = access.id.as_ref().into();
+            shared
+                .workspace
+                .live_cluster(declared, flags, state, &access.unmasked.backups)
+        });
+
         Ok(Some(Self {
             access,
             keys,
-            flags: options.live.clone().unwrap_or_default(),
+            live,
             deadline: started + probe.timeout,
         }))
     }
 
     pub(super) fn run(self, now: Timestamp) -> CheckedBackups {
         let ClusterAccess {
-            client,
-            unmasked,
-            operator_version,
+            client, unmasked, ..
         } = &self.access;
-        let (Some(state), Some(spec)) = (&unmasked.cluster, &unmasked.backup_spec) else {
+        let (Some(live), Some(spec)) = (&self.live, &unmasked.backup_spec) else {
             return CheckedBackups::default();
         };
 
-        let live = LiveCluster::new(self.flags, state, &unmasked.backups).run_by(*operator_version);
         BackupChecker::new(self.keys, CheckOptions::quick(now))
             .until(self.deadline)
             .check_newest(live.storages(client).with_spec(spec), &live.backups, &[])

@@ -13,6 +13,7 @@ use super::secrets::OldKeys;
 use super::settings::{KeyAction, KeySettings};
 use super::users::KeyUsers;
 use crate::failure::{Failure, external, refused};
+use crate::kubernetes::PortForwards;
 use crate::model::live::{ErrorReason, RequestError};
 use crate::s3::{MinioAdmin, S3Credentials, TlsTrust};
 use crate::state::Workspace;
@@ -21,6 +22,7 @@ use crate::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
 /// The settings, and everything that both actions read before they contact the storage.
 pub(super) struct KeyContext<'a> {
     pub(super) settings: &'a KeySettings,
+    pub(super) forwards: PortForwards,
     /// The file that holds the new key, or receives it.
     pub(super) key_file: Option<&'a Path>,
     /// The clusters that get the key, and the S3 folders of their storages.
@@ -46,7 +48,7 @@ impl<'a> KeyContext<'a> {
     ) -> anyhow::Result<Self> {
         let mut live = DeployedClusters::default();
         if let Some(git) = git {
-            live = DeployedClusters::read(workspace.sites(), settings, git, scope)?;
+            live = DeployedClusters::read(workspace, settings, git, scope)?;
             if settings.action == KeyAction::Revoke {
                 live.read_other_users(git);
             }
@@ -59,6 +61,7 @@ impl<'a> KeyContext<'a> {
 
         Ok(Self {
             settings,
+            forwards: workspace.forwards().clone(),
             key_file: None,
             scope,
             live,
@@ -83,7 +86,13 @@ impl<'a> KeyContext<'a> {
             .hint(Hint::flag(Flag::ADMIN_CREDENTIALS, placeholder("FILE"))));
         };
 
-        MinioAdmin::connect(self.scope.server(), keys, self.settings.timeout, self.now)
+        MinioAdmin::connect_via(
+            &self.forwards,
+            self.scope.server(),
+            keys,
+            self.settings.timeout,
+            self.now,
+        )
     }
 
     /// Converts an error of the storage server into a failure with advice.

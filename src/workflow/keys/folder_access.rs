@@ -10,7 +10,7 @@ use crate::failure::external;
 use crate::model::live::RequestError;
 use crate::model::permission::Permission;
 use crate::s3::{
-    Bucket, PermissionReport, S3Credentials, S3Location, backup_policy, test_permissions,
+    Bucket, PermissionReport, S3Credentials, S3Location, backup_policy, test_permissions_via,
 };
 
 /// The error code for a bucket that does not exist.
@@ -245,8 +245,14 @@ impl KeyContext<'_> {
         let Some(admin) = self.admin_keys.as_ref() else {
             return FolderContents::Unknown;
         };
-        let listing = Bucket::open(&folder.location, admin, self.settings.timeout, self.now)
-            .and_then(|bucket| bucket.has_objects(&format!("{}/", folder.location.prefix)));
+        let listing = Bucket::open_via(
+            &self.forwards,
+            &folder.location,
+            admin,
+            self.settings.timeout,
+            self.now,
+        )
+        .and_then(|bucket| bucket.has_objects(&format!("{}/", folder.location.prefix)));
         if let Ok(has_objects) = listing {
             return if has_objects {
                 FolderContents::HasObjects
@@ -269,7 +275,8 @@ impl KeyContext<'_> {
     ) -> anyhow::Result<Vec<FolderTest>> {
         let random =
             getrandom::u64().map_err(|error| external(format!("no random bytes: {error}")))?;
-        let results = test_permissions(
+        let results = test_permissions_via(
+            &self.forwards,
             &list_locations(&folders),
             keys,
             &format!("leeward-probe-{random:016x}"),

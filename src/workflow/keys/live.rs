@@ -21,7 +21,8 @@ use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::live::{ReadResult, RequestError};
 use crate::model::object::ObjectId;
 use crate::model::observed::{BackupObject, ClusterState, RestoreObject};
-use crate::state::Sites;
+use crate::state::Declared;
+use crate::state::Workspace;
 use crate::state::sites::{Connection, LiveCluster, check_identity, cluster_lookup};
 use crate::suggestion::{Flag, Hint, placeholder};
 
@@ -57,12 +58,12 @@ impl DeployedClusters {
     /// # Errors
     /// Fails if Secrets are requested and an API server does not answer.
     pub(super) fn read(
-        sites: &Sites,
+        workspace: &Workspace,
         settings: &KeySettings,
         git: &KeyUsers,
         scope: &KeyScope,
     ) -> anyhow::Result<Self> {
-        let mut reader = ClusterReader::new(sites, settings, git, scope);
+        let mut reader = ClusterReader::new(workspace, settings, git, scope);
 
         for ScopedCluster {
             cluster, storages, ..
@@ -90,13 +91,13 @@ impl DeployedClusters {
 
     /// Reads `clusters` that are not in scope. One that cannot be read is no error.
     pub(super) fn read_others(
-        sites: &Sites,
+        workspace: &Workspace,
         settings: &KeySettings,
         git: &KeyUsers,
         scope: &KeyScope,
         clusters: &[&Cluster],
     ) -> Self {
-        let mut reader = ClusterReader::new(sites, settings, git, scope);
+        let mut reader = ClusterReader::new(workspace, settings, git, scope);
         for Cluster { id, .. } in clusters {
             if let Err(error) = reader.read_cluster(id, &[]) {
                 reader.live.unread.insert(id.clone(), to_failure(&error));
@@ -181,7 +182,7 @@ impl DeployedClusters {
 }
 
 struct ClusterReader<'a> {
-    sites: &'a Sites,
+    workspace: &'a Workspace,
     settings: &'a KeySettings,
     git: &'a KeyUsers<'a>,
     /// The host and port of the S3 server that the key is for.
@@ -196,13 +197,13 @@ struct ClusterReader<'a> {
 
 impl<'a> ClusterReader<'a> {
     fn new(
-        sites: &'a Sites,
+        workspace: &'a Workspace,
         settings: &'a KeySettings,
         git: &'a KeyUsers<'a>,
         scope: &'a KeyScope,
     ) -> Self {
         Self {
-            sites,
+            workspace,
             settings,
             git,
             endpoint: &scope.endpoint,
@@ -245,7 +246,9 @@ impl<'a> ClusterReader<'a> {
                 context: client.context().map(str::to_owned),
                 ..access
             };
-            let live = LiveCluster::new(access, &state, &backups);
+            let live = self
+                .workspace
+                .live_cluster(Declared::Named(id), access, &state, &backups);
             let rotated_secrets = rotated_storages
                 .iter()
                 .filter_map(|storage| storage.secret_on_site(&live.spec))
@@ -346,8 +349,10 @@ impl<'a> ClusterReader<'a> {
 
     fn connect(&mut self, access: &KubeOptions) -> anyhow::Result<Rc<Connection>> {
         if !self.clients.contains_key(&access.context) {
-            self.clients
-                .insert(access.context.clone(), Rc::new(self.sites.connect(access)?));
+            self.clients.insert(
+                access.context.clone(),
+                Rc::new(self.workspace.sites().connect(access)?),
+            );
         }
         Ok(Rc::clone(&self.clients[&access.context]))
     }

@@ -110,7 +110,7 @@ pub(crate) fn run(
             Ok(outcome)
         }
         (KeyAction::Revoke, _) => Ok(KeyOutcome {
-            report: context.revoke(workspace.sites(), request, new_key, old_keys, git.as_ref())?,
+            report: context.revoke(workspace, request, new_key, old_keys, git.as_ref())?,
             notes: Vec::new(),
             rotation: None,
         }),

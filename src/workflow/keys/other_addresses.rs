@@ -14,18 +14,19 @@ use crate::failure::{Failure, refused};
 use crate::model::backup::Storage;
 use crate::model::cluster::Cluster;
 use crate::redact::Resolved;
-use crate::state::Sites;
+use crate::state::Workspace;
 
 impl KeyContext<'_> {
     /// Refuses if another cluster was not read, or if its Secrets or running pods may have an old key.
     pub(super) fn check_other_addresses(
         &self,
-        sites: &Sites,
+        workspace: &Workspace,
         git: &KeyUsers,
         old_keys: &[SecretString],
     ) -> Result<(), Failure> {
         let others = self.list_outside_scope(git);
-        let live = DeployedClusters::read_others(sites, self.settings, git, self.scope, &others);
+        let live =
+            DeployedClusters::read_others(workspace, self.settings, git, self.scope, &others);
 
         for cluster in others {
             let id = &cluster.id;

@@ -16,6 +16,7 @@ use super::{KeySettings, admins, secrets};
 use crate::failure::{Failure, external};
 use crate::git::Remote;
 use crate::keys::{ProposedKeyState, ScopedCluster, list_removable, rotation_digest};
+use crate::kubernetes::PortForwards;
 use crate::model::backup::Storage;
 use crate::model::git_address::GitAddress;
 use crate::model::live::RequestError;
@@ -46,6 +47,7 @@ impl<'a> OwnedKeys<'a> {
     /// # Errors
     /// Refuses a server for which the run has no usable credentials.
     pub(crate) fn of_storage(
+        forwards: &PortForwards,
         storage: &Storage,
         namespace: Option<&str>,
         site: SiteAccess,
@@ -60,16 +62,18 @@ impl<'a> OwnedKeys<'a> {
         scope.add_location(backup_location(storage)?);
         scope.set_site(site);
         let admin = admins::find_listed(&mut scope)?;
-        Self::list(&scope, &admin, settings, now).map_err(to_failure)
+        Self::list(forwards, &scope, &admin, settings, now).map_err(to_failure)
     }
 
     pub(super) fn list(
+        forwards: &PortForwards,
         scope: &KeyScope,
         admin: &S3Credentials,
         settings: &'a KeySettings,
         now: Timestamp,
     ) -> Result<Self, RequestError> {
-        let client = MinioAdmin::connect(scope.server(), admin, settings.timeout, now)?;
+        let client =
+            MinioAdmin::connect_via(forwards, scope.server(), admin, settings.timeout, now)?;
         let (access_keys, keys) = client.list_own_keys()?.into_iter().unzip();
         Ok(Self {
             settings,
@@ -119,9 +123,15 @@ impl<'a> OwnedKeys<'a> {
         }
 
         for (access_key, _) in self.select(&unused) {
-            MinioAdmin::connect(&self.server, &self.admin, self.settings.timeout, self.now)
-                .and_then(|admin| admin.delete_key(access_key))
-                .map_err(to_failure)?;
+            MinioAdmin::connect_via(
+                workspace.forwards(),
+                &self.server,
+                &self.admin,
+                self.settings.timeout,
+                self.now,
+            )
+            .and_then(|admin| admin.delete_key(access_key))
+            .map_err(to_failure)?;
         }
         let noun = if unused.len() == 1 { "key" } else { "keys" };
         let times: Vec<String> = unused.values().map(Timestamp::to_string).collect();
@@ -202,7 +212,7 @@ impl<'a> OwnedKeys<'a> {
             bail!("{reason}");
         }
 
-        let mut live = DeployedClusters::read(workspace.sites(), self.settings, &git, &scope)?;
+        let mut live = DeployedClusters::read(workspace, self.settings, &git, &scope)?;
         live.read_other_users(&git);
         if let Some((id, reason)) = live.unread.first_key_value() {
             bail!("`{id}` was not read: {}", reason.message);

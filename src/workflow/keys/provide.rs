@@ -217,9 +217,15 @@ impl KeyContext<'_> {
 
     fn create_buckets(&self, admin_keys: &S3Credentials) -> Result<(), Failure> {
         for location in &self.scope.locations {
-            MinioAdmin::connect(location, admin_keys, self.settings.timeout, self.now)
-                .and_then(|admin| admin.make_bucket())
-                .map_err(|error| self.storage_failure(error))?;
+            MinioAdmin::connect_via(
+                &self.forwards,
+                location,
+                admin_keys,
+                self.settings.timeout,
+                self.now,
+            )
+            .and_then(|admin| admin.make_bucket())
+            .map_err(|error| self.storage_failure(error))?;
         }
         Ok(())
     }

@@ -24,7 +24,13 @@ impl KeyReplacement {
         let mut scope = self.resolve_scope(git)?;
         let key = random_key::generate()?;
         // This request is not signed, so any key will do.
-        match MinioAdmin::connect(scope.server(), &key, self.settings.timeout, now) {
+        match MinioAdmin::connect_via(
+            workspace.forwards(),
+            scope.server(),
+            &key,
+            self.settings.timeout,
+            now,
+        ) {
             Ok(_) => {}
             Err(error) if error.reason == ErrorReason::NotModelled => {
                 return Ok(KeyRehearsal::NotMinio);

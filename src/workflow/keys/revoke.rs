@@ -11,8 +11,8 @@ use super::users::KeyUsers;
 use super::{KeyRequest, key_file, secrets};
 use crate::failure::{Failure, external, refused};
 use crate::report::{KeyOperation, KeyReport};
-use crate::s3::{Account, S3Credentials, is_access_key_rejected};
-use crate::state::Sites;
+use crate::s3::{Account, S3Credentials, is_access_key_rejected_via};
+use crate::state::Workspace;
 use crate::suggestion::{Flag, Subcommand, SuggestedCommand};
 
 const USER_DISABLED_WARNING: &str = "the old key was a MinIO user, and the whole user is disabled, for every bucket. Other programs that \
@@ -25,7 +25,7 @@ impl KeyContext<'_> {
     /// Refuses while something may still use one of them.
     pub(super) fn revoke(
         &self,
-        sites: &Sites,
+        workspace: &Workspace,
         request: &KeyRequest,
         new_key: Option<S3Credentials>,
         recorded: Vec<SecretString>,
@@ -56,7 +56,7 @@ impl KeyContext<'_> {
         report.secrets = checked_secrets?;
         if let Some(git) = git {
             self.check_git_secrets(git, &old_keys)?;
-            self.check_other_addresses(sites, git, &old_keys)?;
+            self.check_other_addresses(workspace, git, &old_keys)?;
         }
 
         let accounts = self.find_accounts(&old_keys, &new_key)?;
@@ -186,8 +186,14 @@ impl KeyContext<'_> {
     }
 
     fn is_disabled(&self, key: &SecretString) -> Result<bool, Failure> {
-        is_access_key_rejected(self.scope.server(), key, self.settings.timeout, self.now)
-            .map_err(|error| self.storage_failure(error))
+        is_access_key_rejected_via(
+            &self.forwards,
+            self.scope.server(),
+            key,
+            self.settings.timeout,
+            self.now,
+        )
+        .map_err(|error| self.storage_failure(error))
     }
 }
 

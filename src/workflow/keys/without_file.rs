@@ -214,8 +214,14 @@ impl KeyContext<'_> {
     }
 
     pub(super) fn list_owned_keys(&self) -> Result<OwnedKeys<'_>, Failure> {
-        OwnedKeys::list(self.scope, self.require_admin()?, self.settings, self.now)
-            .map_err(|error| self.storage_failure(error))
+        OwnedKeys::list(
+            &self.forwards,
+            self.scope,
+            self.require_admin()?,
+            self.settings,
+            self.now,
+        )
+        .map_err(|error| self.storage_failure(error))
     }
 
     /// Creates the key and tests it. Deletes it again unless it works.

@@ -22,6 +22,7 @@ use crate::preview::restore::{
     BackupLocation, BucketEvidence, DeclaredCluster, KnownCluster, PendingRestore, RestoreEvidence,
 };
 use crate::state::Deployment;
+use crate::state::ProbeCache;
 use crate::state::sites::ClusterStorages;
 use crate::suggestion::{Flag, Hint};
 use crate::workflow::shared::integrity::{
@@ -249,7 +250,8 @@ fn read_bucket(
     backup.verifies_tls = Some(location.storage.verifies_tls());
 
     let keys = StorageKeys::new(true, client.time_limit());
-    let prober = Prober::new(keys.clone(), RunClock::start(now), Arc::default());
+    let probes = Arc::new(ProbeCache::new(client.forwards()));
+    let prober = Prober::new(keys.clone(), RunClock::start(now), probes);
     let mut checker =
         BackupChecker::new(keys, CheckOptions::quick(now)).until(Instant::now() + BUCKET_LIMIT);
     let binlog_storages: Vec<&str> = spec.storages.keys().map(String::as_str).collect();

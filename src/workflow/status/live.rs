@@ -28,8 +28,8 @@ use crate::plan::failback_proof_storages;
 use crate::report::{LiveBackup, LiveStatus};
 use crate::state::config::config_or_warning;
 use crate::state::incidents::{BackupBounds, IncidentRecord};
-use crate::state::sites::{LiveCluster, Observation, Observations, Unobserved, access_for};
-use crate::state::{Sites, Workspace};
+use crate::state::sites::{Observation, Observations, Unobserved, access_for};
+use crate::state::{Declared, Workspace};
 use crate::suggestion::{Arguments, Flag, placeholder};
 use crate::verify::{self, ProofCriteria};
 
@@ -94,7 +94,7 @@ impl LiveClusters {
     /// Fails if a file with keys or a CA cannot be read.
     pub(super) fn check_backups(
         &mut self,
-        sites: &Sites,
+        workspace: &Workspace,
         records: &[IncidentRecord],
         roots: &IncidentClusters,
         keys: &KeyOptions,
@@ -109,8 +109,7 @@ impl LiveClusters {
         let clusters: Vec<ClusterToCheck<'_>> = (self.clusters.iter())
             .filter_map(|(id, observation)| {
                 let access = access_for(self.fleet.config(), id, &self.access);
-                let live = LiveCluster::from_observation(id, observation, access)
-                    .run_by(self.operators.get(id).copied());
+                let live = workspace.observed_cluster(id, Declared::Named(id), access, observation);
                 live.unchecked.is_empty().then(|| ClusterToCheck {
                     id,
                     live,
@@ -119,7 +118,7 @@ impl LiveClusters {
             })
             .collect();
 
-        self.buckets = check_clusters(sites, &clusters, keys, now)?;
+        self.buckets = check_clusters(workspace.sites(), &clusters, keys, now)?;
         Ok(())
     }
 

@@ -89,7 +89,7 @@ pub(crate) fn read_status(
         ..
     } = review;
     if request.access.is_some() && request.keys.has_keys() {
-        live.check_backups(workspace.sites(), &records, &roots, &request.keys, now)?;
+        live.check_backups(workspace, &records, &roots, &request.keys, now)?;
     }
     findings.extend(live.config_warning.clone());
     for mut finding in clone_state::check_clone(workspace.repository()?, &records, &pull_requests) {

@@ -16,12 +16,13 @@ use super::reader::PollReader;
 use super::shared_reads::SharedReads;
 use super::stored_backup::StoredBackupCheck;
 use super::{BackupSelection, PollOptions, controller, lock, operator};
-use crate::integrity::{Restorability, RestoreVersions};
+use crate::integrity::Restorability;
 use crate::kubernetes::{KubeClient, KubeOptions, WatchedObject};
 use crate::model::live::{ReadResult, RequestError};
 use crate::model::object::BACKUP_KIND;
 use crate::model::observed::{BackupObject, ClusterState};
 use crate::report::CheckedBackup;
+use crate::state::Declared;
 use crate::state::sites::{LiveCluster, check_identity};
 use crate::verify::{
     self, ApplyStatus, BackupCreation, BackupPods, Check, CollectorDeployment, CollectorPod,
@@ -159,12 +160,10 @@ impl Poll<'_> {
     /// Leaves out the Backups, which have to be read after the backup lock.
     fn to_live_cluster(&self, state: &ClusterState) -> LiveCluster {
         let desired = self.git.desired;
-        let operator = RestoreVersions::from_rules(desired.rules)
-            .operator
-            .or_else(|| self.git.workspace.operator_version(&desired.cluster.id));
-        LiveCluster::new(self.access.clone(), state, &[])
-            .declared_as(&desired.cluster)
-            .run_by(operator)
+        let declared = Declared::Planned(&desired.cluster, desired.rules);
+        self.git
+            .workspace
+            .live_cluster(declared, self.access.clone(), state, &[])
     }
 
     /// Returns whether Flux or Argo CD reports only commits that the base contains.

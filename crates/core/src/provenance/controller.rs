@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::evidence::LiveEvidence;
-use super::{Declaration, LiveCluster, Source};
+use super::{Declaration, FoundObjects, Source};
 use crate::discovery::live_owner::LiveSync;
 use crate::model::flux::FluxObject;
 use crate::model::git_address::GitAddress;
@@ -34,7 +34,7 @@ struct AppliedPath<'a> {
 pub(super) fn examine(
     source: &Source<'_>,
     id: &ObjectId,
-    live: LiveCluster<'_>,
+    live: FoundObjects<'_>,
 ) -> anyhow::Result<LiveEvidence> {
     let Some(owner) = live.objects.get(id).and_then(ReadResult::found) else {
         return Ok(LiveEvidence::Unread(id.clone()));
@@ -77,7 +77,7 @@ pub(super) fn examine(
 fn find_flux_origin(
     id: &ObjectId,
     owner: &Value,
-    live: LiveCluster<'_>,
+    live: FoundObjects<'_>,
 ) -> Result<(String, Revision), Box<LiveEvidence>> {
     // An OCI artifact or a bucket can be filled from any folder of any repository.
     let Some(source_id) = FluxObject(owner)
@@ -102,7 +102,7 @@ impl AppliedPath<'_> {
         source: &Source<'_>,
         applies_root: bool,
         overriding_field: Option<String>,
-        live: LiveCluster<'_>,
+        live: FoundObjects<'_>,
     ) -> LiveEvidence {
         let Self {
             owner,

@@ -3,13 +3,13 @@
 use serde_json::Value;
 
 use super::evidence::LiveEvidence;
-use super::{LiveCluster, Source, controller, git};
+use super::{FoundObjects, Source, controller, git};
 use crate::model::deployer::Deployer;
 use crate::model::finding::Finding;
 use crate::model::helm::{Installer, Release};
 use crate::model::live::ReadResult;
 
-pub(super) fn examine(source: &Source<'_>, live: LiveCluster<'_>) -> anyhow::Result<LiveEvidence> {
+pub(super) fn examine(source: &Source<'_>, live: FoundObjects<'_>) -> anyhow::Result<LiveEvidence> {
     if let Some(release) = source.release() {
         return examine_release(source, release, live);
     }
@@ -37,7 +37,7 @@ pub(super) fn examine(source: &Source<'_>, live: LiveCluster<'_>) -> anyhow::Res
 fn examine_manifest(
     source: &Source<'_>,
     object: &Value,
-    live: LiveCluster<'_>,
+    live: FoundObjects<'_>,
 ) -> anyhow::Result<LiveEvidence> {
     let deployer = Deployer::from_object(object);
     if let Some(id) = deployer.controller_id() {
@@ -84,7 +84,7 @@ fn refuse_kubectl(source: &Source<'_>) -> Option<Finding> {
 fn examine_release(
     source: &Source<'_>,
     release: &Release,
-    live: LiveCluster<'_>,
+    live: FoundObjects<'_>,
 ) -> anyhow::Result<LiveEvidence> {
     let cluster = &live.state.value;
     let deployer = Deployer::from_object(cluster);

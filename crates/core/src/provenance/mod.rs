@@ -15,7 +15,7 @@ mod verdict;
 
 pub use crate::model::declaration::Declaration;
 pub use live_release::LiveRelease;
-pub use source::{LiveCluster, LiveView, RepositoryFacts, Source};
+pub use source::{FoundObjects, LiveView, RepositoryFacts, Source};
 pub use verdict::{Assumption, Basis, Contradiction, Provenance};
 
 use crate::model::finding::{Finding, ids};
@@ -36,7 +36,7 @@ impl Source<'_> {
     ///
     /// # Errors
     /// Fails when a file cannot be read.
-    pub fn next_read(&self, live: LiveCluster<'_>) -> anyhow::Result<Option<ObjectId>> {
+    pub fn next_read(&self, live: FoundObjects<'_>) -> anyhow::Result<Option<ObjectId>> {
         Ok(match live::examine(self, live)? {
             LiveEvidence::Unread(id) if !live.objects.contains_key(&id) => Some(id),
             _ => None,

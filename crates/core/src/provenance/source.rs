@@ -77,14 +77,14 @@ pub enum LiveView<'a> {
     Absent(&'a str),
     /// The search has failed, or the cluster may run on another site. Holds the reason.
     Inconclusive(&'a str),
-    Found(LiveCluster<'a>),
+    Found(FoundObjects<'a>),
     /// The clusters that have the storages of a source that does not show its cluster's name.
     Candidates(Vec<&'a ClusterState>),
 }
 
 /// A live cluster, with the objects that [`Source::next_read`] has asked for.
 #[derive(Clone, Copy)]
-pub struct LiveCluster<'a> {
+pub struct FoundObjects<'a> {
     pub state: &'a ClusterState,
     pub objects: &'a BTreeMap<ObjectId, ReadResult>,
 }

@@ -11,6 +11,7 @@ use crate::fleet::Fleet;
 use crate::kubernetes::KubeOptions;
 use crate::model::cluster::ClusterId;
 use crate::parallel;
+use crate::state::Declared;
 use crate::state::deployment::SurveyedFleet;
 use crate::state::sites::cluster_lookup::{self, NamespacedName};
 use crate::state::sites::{
@@ -164,8 +165,7 @@ fn read_fleet(
 
     let convert = |(id, observation): (ClusterId, Observation)| {
         let access = access_for(fleet.config(), &id, flags);
-        let live = LiveCluster::from_observation(&id, &observation, access)
-            .run_by(workspace.operator_version(&id));
+        let live = workspace.observed_cluster(&id, Declared::Named(&id), access, &observation);
         let mut cluster = SelectedCluster::from(live);
         if fleet.has_name_clash(&id) {
             cluster.live.selector = id.to_string();

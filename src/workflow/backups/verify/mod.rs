@@ -25,7 +25,7 @@ pub(crate) fn run(
 ) -> anyhow::Result<VerificationOutcome> {
     let mut outcome = match &request.source {
         VerificationSource::Live(source) => live::verify(workspace, request, source)?,
-        VerificationSource::Url(source) => url::verify(request, source)?,
+        VerificationSource::Url(source) => url::verify(workspace.forwards(), request, source)?,
     };
 
     let report = &mut outcome.report;

@@ -15,6 +15,7 @@ use crate::integrity::{
     Binlog, DeletedObjects, FoundBackup, FoundCluster, RestoreVersions, Unchecked, UploadTimes,
     backup_start_time, cluster_in_name, pair_with_binlogs,
 };
+use crate::kubernetes::PortForwards;
 use crate::model::live::{ErrorReason, RequestError};
 use crate::report::{
     BackupVerificationReport, CheckedCluster, ClusterVerification, VerifiedBackup,
@@ -44,6 +45,7 @@ struct ReadBinlogs {
 }
 
 pub(super) fn verify(
+    forwards: &PortForwards,
     request: &VerificationRequest,
     source: &UrlSource,
 ) -> anyhow::Result<VerificationOutcome> {
@@ -51,7 +53,7 @@ pub(super) fn verify(
         restore.validate()?;
     }
 
-    let (backups_url, binlogs_url) = open_urls(request, source)?;
+    let (backups_url, binlogs_url) = open_urls(forwards, request, source)?;
     let found = backups_url.search_or_fail()?;
     let mut unchecked = backups_url.describe_errors(&found.errors);
 
@@ -189,6 +191,7 @@ fn suggest_full_backups(report: &mut BackupVerificationReport) {
 
 /// Opens the buckets of `--url` and `--binlogs-url`. Sends no request to them.
 fn open_urls(
+    forwards: &PortForwards,
     request: &VerificationRequest,
     source: &UrlSource,
 ) -> anyhow::Result<(OpenUrl, Option<OpenUrl>)> {
@@ -207,7 +210,7 @@ fn open_urls(
         Ok::<_, Failure>(location)
     };
     let open = |location: S3Location, keys: Option<&S3Credentials>| {
-        let bucket = Rc::new(open_bucket(&location, keys, request)?);
+        let bucket = Rc::new(open_bucket(forwards, &location, keys, request)?);
         Ok::<_, Failure>(OpenUrl { location, bucket })
     };
 
@@ -242,12 +245,20 @@ fn namespace_of(selector: &str) -> Option<&str> {
 
 /// Without `keys`, the bucket is read with the cloud credentials of this machine.
 fn open_bucket(
+    forwards: &PortForwards,
     location: &S3Location,
     keys: Option<&S3Credentials>,
     request: &VerificationRequest,
 ) -> Result<Bucket, Failure> {
     let open = |keys: &S3Credentials| {
-        Bucket::open(location, keys, request.timeout, request.options.now).map_err(|error| {
+        Bucket::open_via(
+            forwards,
+            location,
+            keys,
+            request.timeout,
+            request.options.now,
+        )
+        .map_err(|error| {
             // For a Service, opening asks the API server. Any other error is one of the input.
             let is_service = location.endpoint.service_port().is_some();
             let failure = match error.reason {

@@ -78,7 +78,7 @@ pub(super) fn collect<'a>(
         access: ClusterAccess {
             client,
             unmasked,
-            operator_version: None,
+            id: None,
         },
         logs,
         secrets,

@@ -16,8 +16,9 @@ use super::{DiagnosisSubject, ProbeOptions};
 use crate::diagnose::{self, Log, Observed, PROBE_LOG_NAME};
 use crate::failure::refused;
 use crate::files::{keys_from_environment, read_ca_file, read_keys};
+use crate::kubernetes::PortForwards;
 use crate::model::backup::Storage;
-use crate::s3::{self, S3Location, StorageProbe, TlsTrust, probe};
+use crate::s3::{self, S3Location, StorageProbe, TlsTrust, probe_via};
 use crate::suggestion::{Flag, Hint, placeholder};
 use crate::workflow::shared::integrity::StorageSecrets;
 use credentials::{NO_KEY, find_file};
@@ -26,6 +27,7 @@ use storages::{ProbedCluster, probe_storages};
 pub(super) use credentials::load_keys;
 
 pub(super) fn probe_url(
+    forwards: &PortForwards,
     url: &str,
     options: &ProbeOptions,
     now: Timestamp,
@@ -49,7 +51,13 @@ pub(super) fn probe_url(
     };
 
     let send = |request: &StorageProbe| {
-        probe(std::slice::from_ref(request), options.timeout, now).remove(0)
+        probe_via(
+            forwards,
+            std::slice::from_ref(request),
+            options.timeout,
+            now,
+        )
+        .remove(0)
     };
     let mut log = send(&request)?;
 

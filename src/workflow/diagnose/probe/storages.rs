@@ -12,7 +12,7 @@ use crate::model::name::closest_name;
 use crate::model::port_forward::SiteAccess;
 use crate::model::probe::{ProbeFinding, ProbeLog};
 use crate::next::diagnose::URL_PLACEHOLDER;
-use crate::s3::{S3Location, StorageProbe, UnsupportedStorage, probe};
+use crate::s3::{S3Location, StorageProbe, UnsupportedStorage, probe_via};
 use crate::suggestion::{ArgumentValue, Flag, Hint, placeholder};
 use crate::workflow::diagnose::input::LogInput;
 use crate::workflow::diagnose::shared_reads::SharedReads;
@@ -69,7 +69,7 @@ pub(super) fn probe_storages(
 
     let results = match &shared.probes {
         Some(cache) => cache.probe(&requests, options.timeout, now),
-        None => probe(&requests, options.timeout, now),
+        None => probe_via(shared.workspace.forwards(), &requests, options.timeout, now),
     };
 
     let mut probes = Vec::new();

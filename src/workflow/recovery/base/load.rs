@@ -80,7 +80,7 @@ impl<'a> PlanContext<'a> {
             request,
             builder,
             deployment,
-            sites: workspace.sites(),
+            workspace,
             probes: workspace.probes(),
             repository: deployment.repository()?,
             base: &deployment.revision,

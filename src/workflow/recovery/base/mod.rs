@@ -42,7 +42,7 @@ use crate::state::deployment::{BrokenRoot, ReaderIndex};
 use crate::state::incidents::IncidentBranches;
 use crate::state::sites::Observations;
 use crate::state::unread::UnreadSource;
-use crate::state::{Deployment, ProbeCache, Sites};
+use crate::state::{Deployment, ProbeCache, Workspace};
 use crate::suggestion::{Flag, Hint};
 
 pub(super) use load::named_roots;
@@ -63,7 +63,7 @@ pub(crate) struct PlanContext<'a> {
     pub request: &'a RecoveryRequest,
     pub builder: &'a Builder,
     pub deployment: &'a Arc<Deployment>,
-    pub sites: &'a Sites,
+    pub workspace: &'a Workspace,
     pub probes: Arc<ProbeCache>,
     pub repository: &'a Repository,
     pub base: &'a Base,

@@ -34,7 +34,7 @@ impl PlanContext<'_> {
         ids: &BTreeSet<ClusterId>,
         access: &KubeOptions,
     ) -> anyhow::Result<Observations> {
-        self.sites.observe(&self.fleet()?, ids, access)
+        self.workspace.sites().observe(&self.fleet()?, ids, access)
     }
 
     /// Returns the fleet of the base, including the roots that `--cluster` leaves out.

@@ -92,7 +92,7 @@ pub(super) fn test_destinations(
     let may_change_host =
         plan.action != Action::Repair || plan.stage != Stage::Protect || is_endpoint_typed;
 
-    let sites = state.sites;
+    let sites = state.workspace.sites();
     Ok(map_by_server(&tests, DestinationTest::storages, |test| {
         let name = test.destinations.first()?.name;
         if evidence == DestinationEvidence::NewKey {

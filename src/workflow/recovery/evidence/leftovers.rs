@@ -44,7 +44,7 @@ fn review_cluster(
         return Ok(());
     };
 
-    let client = state.sites.connect(&cluster.access)?;
+    let client = state.workspace.sites().connect(&cluster.access)?;
     // The review needs the keys of two servers, and `--credentials` has those of only one.
     let options = &state.request.keys;
     let keys = StorageKeys::new(options.reads_secrets, state.request.build.timeout)

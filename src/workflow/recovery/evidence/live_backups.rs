@@ -8,13 +8,13 @@ use std::sync::Arc;
 use anyhow::Context as _;
 
 use crate::failure::{Failure, refused};
-use crate::integrity::RestoreVersions;
 use crate::model::backup::BackupSpec;
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::incident::{Action, Stage};
 use crate::model::observed::{BackupObject, ClusterState, Meta};
 use crate::model::version::VersionRules;
 use crate::plan::{PlanSubject, has_storages_of_git};
+use crate::state::Declared;
 use crate::state::sites::{LiveCluster, Observation, Observations, Unobserved, access_for};
 use crate::suggestion::{Flag, Hint, placeholder};
 use crate::workflow::recovery::base::PlanContext;
@@ -107,17 +107,14 @@ impl<'a> LiveBackups<'a> {
         };
 
         let access = access_for(&self.state.config, id, &self.state.access());
-        let mut cluster =
-            LiveCluster::from_observation(id, observation, access).declared_as(declared);
-        let planned = RestoreVersions::from_rules(rules);
-        cluster.versions.cr_version = cluster.versions.cr_version.or(planned.cr_version);
-        Ok(Some(
-            cluster.run_by(
-                planned
-                    .operator
-                    .or_else(|| self.state.deployment.operator_version(id)),
-            ),
-        ))
+        let declared = Declared::Planned(declared, rules);
+        let workspace = self.state.workspace;
+        Ok(Some(workspace.observed_cluster(
+            id,
+            declared,
+            access,
+            observation,
+        )))
     }
 
     /// Records in each subject the flags that select its API server. Another site can have objects

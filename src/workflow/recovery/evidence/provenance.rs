@@ -35,9 +35,11 @@ pub(crate) fn find_provenances(
 
     let nothing_read = Observations::default();
     let observations = live.observations().unwrap_or(&nothing_read);
-    let mut provenances = state
-        .sites
-        .find_provenances(&sources, observations, &state.access())?;
+    let mut provenances =
+        state
+            .workspace
+            .sites()
+            .find_provenances(&sources, observations, &state.access())?;
     for (id, provenance) in &mut provenances {
         if let Provenance::Contradicted(contradiction) = provenance {
             contradiction

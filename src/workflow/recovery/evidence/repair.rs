@@ -77,7 +77,7 @@ pub(crate) fn attach_repair_facts(
         if let Some(keys) = &keys {
             // Secrets are read only from an API server that is known to run this cluster.
             let client = (options.reads_secrets && subject.repair.backups.is_some())
-                .then(|| state.sites.connect(&access))
+                .then(|| state.workspace.sites().connect(&access))
                 .transpose()?;
             let cluster = live.cluster(&subject.current, subject.rules)?;
             let check = EndpointCheck {

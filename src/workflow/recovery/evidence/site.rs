@@ -88,7 +88,7 @@ pub(crate) fn check_sites(
     let mut last_backups = BTreeMap::new();
     for mut clusters in by_context.into_values() {
         let access = access_for(&state.config, &clusters[0].0.cluster.id, &state.access());
-        let mut client = state.sites.connect(&access)?;
+        let mut client = state.workspace.sites().connect(&access)?;
         reader.check_objects(&client, access.context.as_deref(), &mut clusters)?;
 
         for (cluster, observation) in clusters {

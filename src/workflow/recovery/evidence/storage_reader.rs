@@ -86,7 +86,7 @@ impl StorageReader<'_> {
         let spec = live.map_or(&subject.current.backup, |live| &live.intended);
         let backups = live.map_or(&[][..], |live| &live.backups);
         let mut client = live
-            .map(|live| self.state.sites.connect(&live.access))
+            .map(|live| self.state.workspace.sites().connect(&live.access))
             .transpose()?;
 
         if let Some(storage) = find_next_binlog_storage(self.stage, subject) {

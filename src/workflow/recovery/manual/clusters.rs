@@ -52,7 +52,7 @@ pub(super) fn find_live_clusters(
         context: (access.context.clone()).or_else(|| state.config.context.clone()),
         ..access.clone()
     };
-    let client = state.sites.connect(&access)?;
+    let client = state.workspace.sites().connect(&access)?;
     let selectors = &state.request.selection.clusters;
     let fleet = state.fleet()?;
 

@@ -75,7 +75,13 @@ impl LiveSurvey {
         };
         let managed = state.clusters.iter().map(|cluster| &cluster.id).collect();
         let fleet = Arc::new(state.fleet()?);
-        let listing = SiteListing::read(state.sites, &fleet, &managed, access, &BTreeSet::new())?;
+        let listing = SiteListing::read(
+            state.workspace.sites(),
+            &fleet,
+            &managed,
+            access,
+            &BTreeSet::new(),
+        )?;
         Self::match_sources(state, listing)
     }
 

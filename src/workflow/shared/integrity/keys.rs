@@ -139,11 +139,14 @@ impl StorageKeys {
         self.load_ca(cluster, &mut location)?;
         bucket_name.clone_into(&mut location.bucket);
 
+        let forwards = cluster.map_or_default(|cluster| cluster.client.forwards().clone());
         let bucket = if let Some(credentials) = self.cloud_credentials(cluster, storage, &location)
         {
-            Bucket::open(&location, &credentials?, self.timeout, now)?.renewing_cloud_credentials()
+            Bucket::open_via(&forwards, &location, &credentials?, self.timeout, now)?
+                .renewing_cloud_credentials()
         } else {
-            Bucket::open(
+            Bucket::open_via(
+                &forwards,
                 &location,
                 &self.credentials(cluster, storage)?,
                 self.timeout,

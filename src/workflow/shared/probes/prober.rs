@@ -182,7 +182,8 @@ impl Prober {
             .lock()
             .expect("no thread panics with the lock");
         *known.entry(id).or_insert_with(|| {
-            MinioAdmin::connect(
+            MinioAdmin::connect_via(
+                &self.cache.forwards,
                 &probed.location,
                 credentials,
                 self.keys.timeout,
