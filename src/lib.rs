@@ -13,37 +13,29 @@
 //!
 //! The other modules support these:
 //!
-//! - `http_client`, `small_request`, `download`, `pushgateway` and `backoff` send HTTP requests.
-//! - `files` reads the user's files, `atomic_file` writes them, and `process` runs other programs.
-//! - `parallel` and `memo` share work between threads.
+//! - `net` sends HTTP requests, `system` writes files and runs other programs, and `threads` runs
+//!   work in parallel.
 //! - `errors` converts errors, and [`verbose`] logs each request.
 //! - `stand_ins` has the servers of the demo.
 //! - `compat` has the released items that leeward no longer uses.
 //!
 //! Items that are hidden from this documentation are not an interface, and can change in any release.
 
-mod atomic_file;
-mod backoff;
 pub mod builder;
 pub mod cli;
 pub mod commands;
 mod compat;
 pub mod console;
-mod download;
 mod errors;
-mod files;
 pub mod forge;
 pub mod git;
-mod http_client;
 pub mod kubernetes;
-mod memo;
-mod parallel;
-mod process;
-mod pushgateway;
+mod net;
 pub mod s3;
-mod small_request;
 mod stand_ins;
 mod state;
+mod system;
+mod threads;
 pub mod verbose;
 pub mod workflow;
 
@@ -51,6 +43,8 @@ pub use leeward_core::{
     advance, backups, diagnose, discovery, failure, fleet, integrity, lifecycle, model, plan,
     preview, publish, readiness, redact, render, report, setup, suggestion, verify,
 };
-use leeward_core::{backup_review, compatibility, direct_script, drill, keys, next, provenance};
+use leeward_core::{
+    backup_review, direct_script, drill, keys, next_step, source_proof, version_check,
+};
 /// The built-in implementation of kustomize.
 pub use leeward_kustomize as kustomize;

@@ -23,7 +23,7 @@ use crate::kustomize::encoding;
 use crate::kustomize::files::{Entry, Files, Patched};
 use crate::model::path::RepoPath;
 use crate::model::yaml;
-use crate::process::ExitReason;
+use crate::system::process::ExitReason;
 
 /// The fields of a chart that are safe to pass on. kustomize ignores case, but this list does not, so
 /// that no second spelling can replace a checked value.

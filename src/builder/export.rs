@@ -13,7 +13,6 @@ use anyhow::Context as _;
 use serde_json::Value;
 use tempfile::TempDir;
 
-use crate::atomic_file::{self, WriteMode};
 use crate::discovery::kustomization::{self, Kustomization};
 use crate::discovery::{list_build_inputs, read_build_input, resolve};
 use crate::failure::{external, refused};
@@ -21,6 +20,7 @@ use crate::kustomize::encoding;
 use crate::kustomize::files::{Entry, Files};
 use crate::model::path::RepoPath;
 use crate::model::yaml;
+use crate::system::atomic_file::{self, WriteMode};
 
 /// The temporary copy of a root. It is deleted on drop.
 pub(super) struct ExportedRoot {

@@ -22,8 +22,8 @@ use super::{Extent, error_message, extent, output, sandbox};
 use crate::failure::{Failure, refused};
 use crate::kustomize::Version;
 use crate::kustomize::restrict::Restrictor;
-use crate::process::ExitReason;
 use crate::suggestion::SuggestedCommand;
+use crate::system::process::ExitReason;
 
 const VERSION_TIMEOUT: Duration = Duration::from_secs(10);
 /// Follows the name of a version that the built-in builder cannot emulate.

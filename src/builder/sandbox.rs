@@ -7,8 +7,8 @@ use std::process::Command;
 use std::time::Duration;
 
 use crate::failure::external;
-use crate::process::{self, ExitReason, ProcessOutput};
 use crate::suggestion::{Flag, Hint};
+use crate::system::process::{self, ExitReason, ProcessOutput};
 
 const MAX_OUTPUT_BYTES: u64 = 256 << 20;
 const NETWORK_VARIABLES: [&str; 8] = [

@@ -6,7 +6,7 @@ use super::CommandOutput;
 use super::monitoring::{Job, Monitoring};
 use crate::cli::{CheckArgs, Format};
 use crate::failure::usage;
-use crate::pushgateway::Metrics;
+use crate::net::pushgateway::Metrics;
 use crate::report::ReadinessReport;
 use crate::state::RepositoryOptions;
 use crate::state::config::ConfigFile;

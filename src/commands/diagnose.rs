@@ -11,7 +11,7 @@ use super::diagnosed_recovery::complete_recoveries;
 use super::session::Session;
 use crate::cli::{DiagnoseArgs, Format, ProbeArgs, repeat_flags};
 use crate::kubernetes::KubeOptions;
-use crate::next::by_hand::UserStep;
+use crate::next_step::by_hand::UserStep;
 use crate::state::credentials_file::CredentialsFile;
 use crate::state::{RepositoryOptions, Workspace};
 use crate::suggestion::{Hint, Subcommand};

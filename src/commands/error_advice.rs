@@ -5,7 +5,7 @@ use clap::CommandFactory as _;
 use super::session::Session;
 use crate::cli::CommandLine;
 use crate::model::incident::Stage;
-use crate::next::by_hand;
+use crate::next_step::by_hand;
 use crate::state::RepositoryOptions;
 use crate::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand};
 

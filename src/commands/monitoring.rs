@@ -9,7 +9,7 @@ use jiff::SignedDuration;
 
 use crate::errors::to_failure;
 use crate::model::git_address::GitAddress;
-use crate::pushgateway::{Group, Metrics};
+use crate::net::pushgateway::{Group, Metrics};
 use crate::state::{BuildOptions, RepositoryOptions, Workspace};
 
 const ADDRESS_VARIABLE: &str = "LEEWARD_PUSHGATEWAY";

@@ -14,8 +14,9 @@ use crate::cli::PipelineArgs;
 use crate::errors::error_messages;
 use crate::failure::{hint_of, kind_of};
 use crate::model::finding::{Finding, Level};
+use crate::report;
 use crate::report::FindingReport;
-use crate::{atomic_file, report};
+use crate::system::atomic_file;
 
 /// The results that a command passes to the pipeline.
 #[derive(Debug, Clone, Default)]

@@ -18,10 +18,12 @@ use crate::model::target_entry::{CaEntry, TargetEntry, TargetSyntax, TargetType}
 use crate::model::version::Version;
 use crate::plan::StorageScope;
 use crate::plan::selection::{may_contradict_incident, refuse_contradiction};
+use crate::redact;
 use crate::redact::sanitize_line;
 use crate::render::overlay::ActivationMethod;
 use crate::report::{DiagnosisFilter, parse_verdicts};
 use crate::state::config::ConfigFile;
+use crate::state::files;
 use crate::state::incidents::Incidents;
 use crate::state::{RepositoryOptions, Workspace};
 use crate::suggestion::{Arguments, Subcommand, SuggestedCommand, placeholder};
@@ -30,7 +32,6 @@ use crate::workflow::recovery::{
     SavedVerdict, SelectionOptions, TargetOptions,
 };
 use crate::workflow::shared::output_files::MAX_VERDICT_BYTES;
-use crate::{files, redact};
 
 /// Validates the flags and reads the files that they name.
 /// Adds a note to `notes` if `--diagnosis live` finds nothing.

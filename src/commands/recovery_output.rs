@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::CommandOutput;
 use super::session::Session;
 use crate::cli::Format;
-use crate::next::by_hand::{self, UserStep};
+use crate::next_step::by_hand::{self, UserStep};
 use crate::plan::selection::warn_unused_flags;
 use crate::report::{PlanReport, PullRequestStatus};
 use crate::suggestion::{Flag, Hint, Subcommand};

@@ -7,7 +7,7 @@ use super::CommandOutput;
 use crate::cli::{CommandLine, Format, TypedCommand};
 use crate::forge::ForgeKind;
 use crate::git::Repository;
-use crate::next::by_hand::{OpenStage, Publication, UserStep};
+use crate::next_step::by_hand::{OpenStage, Publication, UserStep};
 use crate::report::{PullRequestStatus, render_user_steps};
 use crate::state::incidents::parse_branch_name;
 use crate::state::{BuildOptions, RepositoryOptions, Workspace};

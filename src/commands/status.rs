@@ -12,7 +12,7 @@ use crate::cli::{Format, StatusArgs};
 use crate::diagnose::clock::BucketRules;
 use crate::failure::Failure;
 use crate::model::binlog::BinlogExpiry;
-use crate::next::by_hand::{self, UserStep};
+use crate::next_step::by_hand::{self, UserStep};
 use crate::report::{self, StatusReport};
 use crate::state::credentials_file::CredentialsFile;
 use crate::state::{RepositoryOptions, Workspace};

@@ -6,7 +6,7 @@ use super::CommandOutput;
 use super::session::Session;
 use crate::cli::{Format, WithdrawArgs};
 use crate::model::name::IncidentId;
-use crate::next::by_hand;
+use crate::next_step::by_hand;
 use crate::state::RepositoryOptions;
 use crate::suggestion::{Hint, Subcommand, SuggestedCommand};
 use crate::workflow::withdraw::{WithdrawOutcome, WithdrawRequest, withdraw};

@@ -8,9 +8,9 @@ use reqwest::Url;
 use super::environment::ForgeEnvironment;
 use super::kind::ForgeKind;
 use crate::failure::{Failure, external, refused};
-use crate::http_client::is_loopback;
 use crate::model::git_address::GitAddress;
 use crate::model::percent;
+use crate::net::http_client::is_loopback;
 use crate::suggestion::{ArgumentValue, Flag, Hint, SuggestedCommand, placeholder};
 
 /// A project on a forge.

@@ -15,7 +15,7 @@ use super::body::{has_marker, has_other_plan};
 use super::error::{ApiError, ApiErrorKind};
 use super::kind::ForgeKind;
 use super::types::{Author, Marker, PullRequest, PullRequestSpec, PullRequestState};
-use crate::backoff::{Backoff, jitter};
+use crate::net::backoff::{Backoff, jitter};
 
 /// The number of polls for another run to open the pull request, about six seconds in total.
 const MAX_OPEN_POLLS: u32 = 4;

@@ -22,8 +22,8 @@ use super::retry::{self, Idempotence};
 use super::token::Token;
 use super::transport;
 use crate::failure::{Failure, external, refused};
-use crate::http_client;
-use crate::http_client::is_loopback;
+use crate::net::http_client;
+use crate::net::http_client::is_loopback;
 use crate::redact::Redactor;
 
 const MAX_RESPONSE_MIB: usize = 64;

@@ -10,7 +10,7 @@ use jiff::Timestamp;
 
 use super::error::{ApiError, ApiErrorKind, Retry};
 use super::response::ForgeResponse;
-use crate::backoff::Backoff;
+use crate::net::backoff::Backoff;
 
 /// Enough retries to outlast a restart of about ten seconds.
 pub(super) const MAX_RETRIES: u32 = 6;

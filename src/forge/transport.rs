@@ -1,7 +1,7 @@
 //! Converts connection failures into API errors, each with its retry policy and hint.
 
 use super::error::{ApiError, ApiErrorKind, Retry};
-use crate::http_client::{self, ConnectionError};
+use crate::net::http_client::{self, ConnectionError};
 
 pub(super) fn connection_error(error: &reqwest::Error, host: &str) -> ApiError {
     // The last argument completes the message about an untrusted certificate authority.

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::backoff::{Backoff, jitter};
+use crate::net::backoff::{Backoff, jitter};
 
 const BACKOFF: Backoff = Backoff::doubling(Duration::from_millis(200));
 const MAX_DOUBLINGS: u32 = 6;

@@ -8,7 +8,7 @@ use anyhow::Context as _;
 use git2::{RepositoryInitOptions, Signature, Time};
 
 use super::open::Repository;
-use crate::atomic_file::{self, WriteMode};
+use crate::system::atomic_file::{self, WriteMode};
 
 impl Repository {
     /// Creates a repository with one commit of `files` on `main`, by the author `name`. `dir` must

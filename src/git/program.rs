@@ -17,7 +17,7 @@ use anyhow::Context as _;
 use super::config::{GitConfig, env_variable};
 use super::open::Repository;
 use crate::failure::external;
-use crate::process::{ExitReason, ProcessOutput, run_until};
+use crate::system::process::{ExitReason, ProcessOutput, run_until};
 
 /// The oldest major and minor version that has all the options in use.
 const MIN_VERSION: (u32, u32) = (2, 31);

@@ -19,9 +19,9 @@ use crate::failure::{Failure, refused};
 use crate::model::name::closest_name;
 use crate::model::percent::percent_decode;
 use crate::model::url::without_user;
-use crate::process::{ExitReason, ProcessOutput};
 use crate::redact::{FORGE_TOKENS, Redactor};
 use crate::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
+use crate::system::process::{ExitReason, ProcessOutput};
 
 /// A remote to fetch from and push to.
 pub struct Remote<'repo> {

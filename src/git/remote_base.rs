@@ -16,8 +16,8 @@ use super::remote::credentials;
 use super::tree::Tree;
 use crate::failure::{external, refused};
 use crate::model::git_address::GitAddress;
-use crate::process::{ExitReason, ProcessOutput};
 use crate::redact::Redactor;
+use crate::system::process::{ExitReason, ProcessOutput};
 
 /// The limit for the compressed objects of a commit.
 const MAX_PACK_BYTES: u64 = 256 << 20;

@@ -19,9 +19,9 @@ use super::kubeconfig::{self, LoadedKubeconfig, SelectedContext};
 use super::transport::{Transport, double_timeout_hint};
 use super::{config_error, token};
 use crate::failure::{external, refused};
-use crate::http_client::proxy;
 use crate::model::port_forward::SiteAccess;
 use crate::model::probe::ValidityPeriod;
+use crate::net::http_client::proxy;
 use crate::suggestion::{Arguments, Flag, Hint, placeholder};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);

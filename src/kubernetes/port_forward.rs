@@ -27,11 +27,11 @@ use super::response::ApiResponse;
 use super::transport::{ApiRequest, Transport};
 use super::{KubeOptions, access, is_in_pod};
 use crate::errors::to_external_failure;
-use crate::memo::Memo;
 use crate::model::live::{ErrorReason, RequestError};
 use crate::model::percent::encode_segment;
 use crate::model::port_forward::{Backend, BackendError, ServicePort, SiteAccess};
 use crate::redact::{Resolved, secret_filter};
+use crate::threads::memo::Memo;
 
 const BUFFER_BYTES: usize = 64 * 1024;
 /// How long a failure is reused, so that a check of many backups asks and waits only once.

@@ -4,8 +4,8 @@
 use kube::Error;
 
 use super::config_error;
-use crate::http_client::{self, ConnectionError};
 use crate::model::live::{ErrorReason, RequestError};
+use crate::net::http_client::{self, ConnectionError};
 
 #[derive(Debug)]
 pub(super) struct SendError {

@@ -19,9 +19,9 @@ use super::access::KubeOptions;
 use super::request_label::RequestLabel;
 use super::response::{self, ApiResponse, RawResponse};
 use super::send_error::{self, SendError};
-use crate::backoff::Backoff;
 use crate::model::live::{ErrorReason, RequestError};
 use crate::model::port_forward::Backend;
+use crate::net::backoff::Backoff;
 use crate::redact::redact_quoted;
 use crate::suggestion::{Flag, Hint};
 

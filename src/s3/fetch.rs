@@ -19,9 +19,9 @@ use super::refusal::{ReadKind, refusal_error};
 use super::request::S3Request;
 use super::response::S3Response;
 use super::send::{MAX_BODY_BYTES, without_query};
-use crate::backoff::{Backoff, jitter};
-use crate::http_client::is_certificate_error;
 use crate::model::live::{ErrorReason, RequestError};
+use crate::net::backoff::{Backoff, jitter};
+use crate::net::http_client::is_certificate_error;
 use crate::redact::{Resolved, redact_quoted};
 
 const MAX_RETRIES: u32 = 2;

@@ -71,7 +71,7 @@ impl S3Location {
     pub(crate) fn is_loopback(&self) -> bool {
         let url = reqwest::Url::parse(self.endpoint.url()).ok();
         let host = url.as_ref().and_then(reqwest::Url::host_str);
-        host.is_some_and(crate::http_client::is_loopback)
+        host.is_some_and(crate::net::http_client::is_loopback)
     }
 
     /// Parses `https://host[:port]/bucket[/prefix]`.

@@ -57,7 +57,7 @@ use jiff::Timestamp;
 use crate::failure::Failure;
 use crate::kubernetes::PortForwards;
 use crate::model::probe::{ProbeFinding, ProbeLog};
-use crate::parallel;
+use crate::threads::parallel;
 use probe_recorder::ProbeRecorder;
 use route::{Route, RouteError};
 use runtime::block_on;

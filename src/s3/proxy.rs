@@ -10,9 +10,9 @@ use super::dialect::first_bucket_url;
 use super::request_kind::RequestKind;
 use super::response::{MAX_MESSAGE_CHARS, S3Response, ServerKind};
 use crate::failure::{Failure, external};
-use crate::http_client::{self, proxy};
 use crate::model::live::{ErrorReason, RequestError};
 use crate::model::location::Endpoint;
+use crate::net::http_client::{self, proxy};
 use crate::redact::{Redactor, redact_quoted};
 
 #[derive(Clone)]

@@ -13,11 +13,11 @@ use super::request_kind::RequestKind;
 use super::resolver::ServiceResolver;
 use super::response::S3Response;
 use crate::failure::{Failure, external};
-use crate::http_client;
 use crate::kubernetes::{ForwardError, PortForward, PortForwards, is_in_pod};
 use crate::model::live::{ErrorReason, RequestError};
 use crate::model::location::Endpoint;
 use crate::model::port_forward::ServicePort;
+use crate::net::http_client;
 use crate::suggestion::{Flag, Hint, placeholder};
 
 /// A name in `.local` fails only after multicast DNS has timed out.

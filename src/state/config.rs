@@ -11,8 +11,9 @@ use crate::kustomize::files::Files as _;
 use crate::model::config::{self, Config};
 use crate::model::finding::{Finding, ids};
 use crate::model::yaml;
+use crate::redact;
+use crate::state::files;
 use crate::suggestion::{Flag, Hint, placeholder};
-use crate::{files, redact};
 
 /// A configuration file that replaces the `leeward.yaml` of the base branch.
 #[derive(Clone)]

@@ -12,15 +12,16 @@ pub(crate) mod changes;
 pub(crate) mod config;
 pub(crate) mod credentials_file;
 pub(crate) mod deployment;
+pub(crate) mod files;
 pub(crate) mod incidents;
 mod live_clusters;
 mod options;
 mod probe_cache;
-pub(crate) mod provenance;
 mod remotes;
 pub(crate) mod settings;
 mod shared_repository;
 pub(crate) mod sites;
+pub(crate) mod source_proof;
 pub(crate) mod unread;
 mod workspace;
 

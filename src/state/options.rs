@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use crate::builder::{Builder, BuilderChoice};
-use crate::next::{FlagOrder, Invocation};
+use crate::next_step::{FlagOrder, Invocation};
 use crate::suggestion::{Hint, SuggestedCommand};
 
 /// The GitOps repository and the revision to read.

@@ -13,12 +13,12 @@ use sha2::{Digest as _, Sha256};
 
 use crate::failure::Failure;
 use crate::kubernetes::PortForwards;
-use crate::memo::Memo;
 use crate::model::finding::Finding;
 use crate::model::probe::ProbeLog;
-use crate::parallel;
 use crate::redact::Resolved;
 use crate::s3::{AddressingStyle, StalledServers, StorageProbe, probe_via};
+use crate::threads::memo::Memo;
+use crate::threads::parallel;
 
 type ProbeResult = Result<ProbeLog, Failure>;
 

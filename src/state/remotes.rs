@@ -12,10 +12,11 @@ use crate::errors::{borrow_result, to_failure};
 use crate::failure::{Failure, external, refused};
 use crate::git::FetchedCommit;
 use crate::kustomize::{FILE_BYTES, encoding};
-use crate::memo::Memo;
 use crate::model::remote_address::{AllowedRemotes, GitBase, RemoteAddress, VENDOR_HINT};
 use crate::model::yaml;
-use crate::{download, parallel};
+use crate::net::download;
+use crate::threads::memo::Memo;
+use crate::threads::parallel;
 
 const BASE_ADVICE: &str = "check the address and your access to it";
 const FILE_ADVICE: &str = "check the address, which must need no login";

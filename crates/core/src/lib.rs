@@ -22,10 +22,10 @@
 //! - [`setup`] prepares a repository: contexts, rights and the release that a pipeline installs.
 //! - `keys` decides which Secrets get a new S3 key, and how. [`publish`] is its released part.
 //! - `drill` decides the steps of a test restore.
-//! - `provenance` decides who deploys a cluster, and `compatibility` whether its versions fit.
+//! - `source_proof` decides who deploys a cluster, and `version_check` whether its versions fit.
 //! - `direct_script` turns a plan into `kubectl` commands.
 //! - `compat` has the methods that only the released Rust API needs.
-//! - `next` chooses the command that a report suggests.
+//! - `next_step` chooses the command that a report suggests.
 //! - [`failure`] has the errors that the user can fix, and [`suggestion`] the hints for them.
 //! - [`report`] formats the results, and [`redact`] removes secrets from them.
 //!
@@ -49,8 +49,6 @@ pub mod advance;
 pub mod backup_review;
 pub mod backups;
 mod compat;
-#[doc(hidden)]
-pub mod compatibility;
 pub mod diagnose;
 #[doc(hidden)]
 pub mod direct_script;
@@ -65,18 +63,20 @@ pub mod keys;
 pub mod lifecycle;
 pub mod model;
 #[doc(hidden)]
-pub mod next;
+pub mod next_step;
 pub mod plan;
 pub mod preview;
-#[doc(hidden)]
-pub mod provenance;
 pub mod publish;
 pub mod readiness;
 pub mod redact;
 pub mod render;
 pub mod report;
 pub mod setup;
+#[doc(hidden)]
+pub mod source_proof;
 pub mod suggestion;
 pub mod verify;
+#[doc(hidden)]
+pub mod version_check;
 
 pub use leeward_kustomize as kustomize;

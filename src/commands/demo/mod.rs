@@ -12,7 +12,7 @@ use jiff::Timestamp;
 
 use super::CommandOutput;
 use crate::cli::{DemoArgs, Format};
-use crate::files::check_empty_folder;
+use crate::state::files::check_empty_folder;
 use crate::suggestion::{Subcommand, SuggestedCommand};
 
 /// Plays the demo. `program` is the leeward executable that it starts for each command.

@@ -13,7 +13,7 @@ use anyhow::Context as _;
 use tempfile::TempDir;
 
 use crate::failure::external;
-use crate::process::{self, ExitReason};
+use crate::system::process::{self, ExitReason};
 
 const TIMEOUT: Duration = Duration::from_mins(5);
 const MAX_OUTPUT_BYTES: u64 = 1024 * 1024;

@@ -15,7 +15,7 @@ use aws_smithy_types::body::SdkBody;
 use regex::bytes::Regex;
 
 use crate::failure::{Failure, external};
-use crate::small_request;
+use crate::net::small_request;
 
 /// The library makes up to three attempts.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(8);

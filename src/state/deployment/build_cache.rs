@@ -5,8 +5,8 @@ use std::sync::Arc;
 use crate::builder::{BuildOutput, Builder};
 use crate::discovery::Root;
 use crate::kustomize::restrict::Restrictor;
-use crate::memo::Memo;
 use crate::model::path::RepoPath;
+use crate::threads::memo::Memo;
 
 /// The builds by their source and by the key of their owner's settings.
 pub(super) type BuildCache = Memo<(BuildKey, String), CachedBuild>;

@@ -10,9 +10,9 @@ use super::{BrokenRoot, Deployment, RootResults, cached};
 use crate::discovery::Root;
 use crate::model::cluster::Cluster;
 use crate::model::placement::assign_sites;
-use crate::parallel;
 use crate::redact::secret_filter;
 use crate::state::unread::UnreadSource;
+use crate::threads::parallel;
 
 impl Deployment {
     /// Returns the checked-out branch, if it is at another commit and declares a cluster. It only

@@ -8,9 +8,9 @@ use crate::discovery::{Inventory, Root};
 use crate::fleet::Fleet;
 use crate::model::cluster::Cluster;
 use crate::model::config::Config;
-use crate::parallel;
 use crate::redact::secret_filter;
 use crate::state::unread::UnreadSource;
+use crate::threads::parallel;
 
 /// The clusters of a commit, and the sources whose clusters it lacks.
 pub(crate) struct SurveyedFleet {

@@ -15,7 +15,7 @@ use crate::model::former_ids::FormerIds;
 use crate::model::incident::{FoundIncident, Incident};
 use crate::model::path::RepoPath;
 use crate::model::selector::Selector;
-use crate::parallel;
+use crate::threads::parallel;
 
 impl Deployment {
     /// Lets the names in `config` match the former ids of the clusters too.

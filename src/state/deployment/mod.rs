@@ -22,7 +22,6 @@ use std::sync::{Arc, OnceLock};
 use super::config::read_committed_config;
 use super::shared_repository::SharedRepository;
 use crate::builder::{Builder, list_chart_entries};
-use crate::compatibility::DeclaredOperator;
 use crate::discovery::{
     self, Deployers, FormerRoot, IncidentFile, IndexedTree, Inventory, LiveApplications, Root,
 };
@@ -30,12 +29,13 @@ use crate::errors::borrow_result;
 use crate::fleet::Fleet;
 use crate::git::{Base, Repository, Tree};
 use crate::kustomize::files::Entry;
-use crate::memo::Memo;
 use crate::model::config::Config;
 use crate::model::former_ids::FormerIds;
 use crate::model::incident::FoundIncident;
 use crate::model::path::RepoPath;
-use crate::parallel;
+use crate::threads::memo::Memo;
+use crate::threads::parallel;
+use crate::version_check::DeclaredOperator;
 use build_cache::BuildCache;
 
 pub(crate) use builds::apply_flux_changes;

@@ -6,10 +6,10 @@ use super::LiveCluster;
 use super::cluster_lookup::{cluster_request, not_found_error};
 use crate::failure::external;
 use crate::kubernetes::{KubeClient, KubeOptions, ListRequest};
-use crate::memo::Memo;
 use crate::model::live::{ReadResult, RequestError};
 use crate::model::object::{BACKUP_KIND, PXC_GROUP};
 use crate::model::observed::{ClusterState, NamespaceBackups};
+use crate::threads::memo::Memo;
 
 /// The Backups by context and namespace.
 #[derive(Default)]

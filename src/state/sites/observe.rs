@@ -14,9 +14,9 @@ use crate::model::live::{ErrorReason, ReadResult, RequestError};
 use crate::model::observed::{BackupObject, ClusterState, NamespaceBackups, UnprotectedRecords};
 use crate::model::placement::Placement;
 use crate::model::server_id::SiteId;
-use crate::parallel;
 use crate::state::Sites;
 use crate::suggestion::{Flag, Hint, placeholder};
+use crate::threads::parallel;
 
 /// The live state of several clusters.
 #[derive(Default)]

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::observer::Observer;
 use crate::errors::to_failure;
 use crate::model::observed::RestoreObject;
-use crate::parallel;
+use crate::threads::parallel;
 
 /// `clusters` has the positions of the clusters.
 pub(super) fn list_restores(observer: &mut Observer<'_>, clusters: Vec<usize>) {

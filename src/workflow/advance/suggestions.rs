@@ -5,7 +5,7 @@ use crate::forge::ForgeKind;
 use crate::kubernetes::KubeOptions;
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::incident::{Incident, Stage};
-use crate::next::{FlagOrder, Invocation, Keys, Proposal, Step, Verification};
+use crate::next_step::{FlagOrder, Invocation, Keys, Proposal, Step, Verification};
 use crate::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand, placeholder};
 use crate::workflow::keys::has_same_key_source;
 

@@ -11,9 +11,9 @@ use crate::kubernetes::{ReadDetail, ReadRequest};
 use crate::model::live::ReadResult;
 use crate::model::object::ObjectId;
 use crate::model::observed::JobState;
-use crate::parallel;
 use crate::state::Sites;
 use crate::state::sites::LiveCluster;
+use crate::threads::parallel;
 
 /// `clusters` has the positions of the clusters.
 pub(super) fn count_failed_pods(observer: &mut Observer<'_>, clusters: &[usize]) {

@@ -12,9 +12,9 @@ use crate::model::drill_settings::DrillSettings;
 use crate::model::live::{ErrorReason, ReadResult, RequestError};
 use crate::model::object::{ObjectId, PXC_GROUP, PXC_KIND};
 use crate::model::observed::Meta;
-use crate::parallel;
 use crate::readiness::{DrillAssessment, DrillStanding, SiteDrills};
 use crate::report::{ClusterDrills, ClusterIdentity, ClusterReadiness};
+use crate::threads::parallel;
 
 /// By context. `None` is the site that leeward runs in.
 type DrillSites<'a> = BTreeMap<Option<String>, SiteDrills<'a>>;

@@ -2,10 +2,8 @@
 
 use super::checker::Checker;
 use super::read_cluster::ReadCluster;
-use crate::compatibility::{Crds, DeclaredOperator, Setup};
 use crate::errors::to_failure;
 use crate::integrity::{RestoreVersions, operator_image_version};
-use crate::memo::Memo;
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::config::Config;
 use crate::model::finding::Finding;
@@ -14,6 +12,8 @@ use crate::model::object::PXC_GROUP;
 use crate::model::server::ServerSettings;
 use crate::model::version::Version;
 use crate::readiness::{CheckResult, judge_versions, require_known_operator};
+use crate::threads::memo::Memo;
+use crate::version_check::{Crds, DeclaredOperator, Setup};
 use crate::workflow::shared::integrity::list_operator_pods;
 
 /// The reads that the clusters of a site share.

@@ -15,7 +15,7 @@ use crate::diagnose::{
 };
 use crate::integrity::RestoreVersions;
 use crate::model::cluster::Cluster;
-use crate::next::diagnose::CLUSTER_PLACEHOLDER;
+use crate::next_step::diagnose::CLUSTER_PLACEHOLDER;
 use crate::report::{ClockReport, DiagnosisReport};
 use crate::s3::{S3Location, TlsTrust};
 use crate::state::Workspace;

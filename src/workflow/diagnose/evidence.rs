@@ -16,9 +16,9 @@ use crate::diagnose::{
 use crate::failure::{Failure, refused};
 use crate::kubernetes::KubeOptions;
 use crate::model::name::closest_name;
-use crate::parallel;
 use crate::state::sites::ConnectedCluster;
 use crate::suggestion::{ArgumentValue, Flag, Hint};
+use crate::threads::parallel;
 use crate::workflow::shared::integrity::StorageSecrets;
 
 /// What log files and bundles contribute to a diagnosis.

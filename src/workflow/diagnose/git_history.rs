@@ -17,10 +17,10 @@ use crate::diagnose::{Cause, CommitSummary, EarlierSettings, SettingsHistory, St
 use crate::discovery::{self, Root};
 use crate::git::{Commit, Repository};
 use crate::kustomize::files::{Entry, Files, ReadError};
-use crate::memo::Memo;
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::path::RepoPath;
 use crate::state::deployment::load_root_clusters;
+use crate::threads::memo::Memo;
 
 const MAX_COMMITS: usize = 2000;
 const MAX_AGE_DAYS: i64 = 90;

@@ -11,7 +11,7 @@ use super::log_sink::LogSink;
 use crate::diagnose::{ContainerLogId, Log, Observed, is_probe, scan_probe};
 use crate::failure::refused;
 use crate::model::probe::ProbeLog;
-use crate::next::diagnose::diagnose_output_of;
+use crate::next_step::diagnose::diagnose_output_of;
 use crate::redact::line::redact_line;
 use crate::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
 

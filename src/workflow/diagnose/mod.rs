@@ -40,7 +40,7 @@ use jiff::Timestamp;
 
 use crate::diagnose::Cause;
 use crate::failure::{Failure, external, usage};
-use crate::next::diagnose::{URL_PLACEHOLDER, diagnose_log_file};
+use crate::next_step::diagnose::{URL_PLACEHOLDER, diagnose_log_file};
 use crate::report::DiagnosisReport;
 use crate::state::Workspace;
 use crate::state::sites::ConnectedCluster;

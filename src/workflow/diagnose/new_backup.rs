@@ -6,7 +6,7 @@ use super::DiagnosisOptions;
 use crate::diagnose::Observed;
 use crate::model::incident::{Incident, Stage};
 use crate::model::object::{BACKUP_KIND, PXC_GROUP};
-use crate::next::{BackupChoice, FlagOrder, Keys, Step, Verification};
+use crate::next_step::{BackupChoice, FlagOrder, Keys, Step, Verification};
 use crate::state::Workspace;
 use crate::state::credentials_file::find_key_file;
 use crate::suggestion::{Arguments, Flag, SuggestedCommand, placeholder};

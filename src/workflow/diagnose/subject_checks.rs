@@ -10,7 +10,7 @@ use super::{DiagnoseRequest, DiagnosisSubject, ProbeScope};
 use crate::diagnose::{Diagnosis, Evidence, Remedy, is_probe};
 use crate::errors::to_failure;
 use crate::model::backup::Storage;
-use crate::next::diagnose::CLUSTER_PLACEHOLDER;
+use crate::next_step::diagnose::CLUSTER_PLACEHOLDER;
 use crate::redact::Resolved;
 use crate::report::{DiagnosisReport, abbreviate_list};
 use crate::state::Workspace;

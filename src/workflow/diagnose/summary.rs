@@ -3,8 +3,8 @@
 use super::evidence::CollectedEvidence;
 use super::{DiagnosisOptions, DiagnosisSubject, ProbeScope};
 use crate::model::cluster::Cluster;
-use crate::next::diagnose::{DiagnoseRun, ProbeChoices};
-use crate::next::{FlagOrder, Invocation};
+use crate::next_step::diagnose::{DiagnoseRun, ProbeChoices};
+use crate::next_step::{FlagOrder, Invocation};
 use crate::s3::{S3Location, TlsTrust};
 
 /// Only a diagnosis of a live cluster leads straight to a pull options. A log may belong to another

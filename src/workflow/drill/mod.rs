@@ -13,9 +13,9 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 
-use crate::parallel;
 use crate::report::drill::DrillReport;
 use crate::state::Workspace;
+use crate::threads::parallel;
 use scope::Scope;
 use site::SiteRun;
 

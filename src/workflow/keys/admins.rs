@@ -9,11 +9,11 @@ use std::path::Path;
 use super::scope::{KeyScope, backup_location};
 use super::selection::check_trust;
 use crate::failure::{Failure, refused};
-use crate::files;
 use crate::model::backup::Storage;
 use crate::model::location::Endpoint;
 use crate::s3::{S3Credentials, TlsTrust};
 use crate::state::deployment::ClusterSet;
+use crate::state::files;
 use crate::suggestion::{Flag, Hint, placeholder};
 
 /// Holds `SCHEME://USER:PASSWORD@HOST[:PORT]` for each server, separated by whitespace. So does each

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use crate::failure::{external, refused};
-use crate::files::decode_secret_entry;
 use crate::kubernetes::{KubeOptions, ReadDetail, ReadRequest};
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::config::Config;
@@ -11,6 +10,7 @@ use crate::model::live::ReadResult;
 use crate::model::object::ObjectId;
 use crate::model::server_id::ServerMatch;
 use crate::state::Workspace;
+use crate::state::files::decode_secret_entry;
 use crate::state::sites::{Observation, access_for};
 use crate::suggestion::Flag;
 

@@ -10,12 +10,12 @@ use jiff::civil::Date;
 use secrecy::{ExposeSecret as _, SecretString};
 
 use super::random_key;
-use crate::atomic_file::{self, WriteMode};
 use crate::failure::{Failure, refused};
-use crate::files;
 use crate::git::Repository;
 use crate::s3::S3Credentials;
+use crate::state::files;
 use crate::suggestion::{Flag, Hint, placeholder, quoted};
+use crate::system::atomic_file::{self, WriteMode};
 
 pub(super) const OLD_KEY_VARIABLE: &str = "OLD_ACCESS_KEY_ID";
 const EXPIRY_VARIABLE: &str = "KEY_EXPIRES";

@@ -4,7 +4,7 @@ use super::context::KeyContext;
 use super::folder_access::FolderTest;
 use super::{KeyRequest, KeyStorage, key_file};
 use crate::model::server_id::SiteId;
-use crate::next::key::{KeyPurpose, WorkingKey};
+use crate::next_step::key::{KeyPurpose, WorkingKey};
 use crate::report::{KeyCall, KeyFolder, KeyOperation, KeyReport};
 use crate::suggestion::{Flag, SuggestedCommand, placeholder};
 

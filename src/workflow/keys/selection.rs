@@ -7,7 +7,6 @@ use super::scope::{KeyScope, backup_location, storage_locations, target_storage}
 use super::users::KeyUsers;
 use super::{KeyAction, KeyRequest, KeySettings, KeyStorage, admins};
 use crate::failure::{Failure, hint_of, refused};
-use crate::files::read_ca_file;
 use crate::keys::ScopedCluster;
 use crate::model::backup::Storage;
 use crate::model::cluster::Cluster;
@@ -23,6 +22,7 @@ use crate::redact::Resolved;
 use crate::s3::{AddressingStyle, S3Location, TlsTrust};
 use crate::state::Workspace;
 use crate::state::deployment::{ClusterSet, select_one_cluster};
+use crate::state::files::read_ca_file;
 use crate::suggestion::{Arguments, Flag, Hint, placeholder};
 
 /// Returns the scope of the key, and the state of Git. A [`KeyStorage::NewTarget`] needs no

@@ -8,13 +8,13 @@ use std::path::{Path, PathBuf};
 use anyhow::Context as _;
 use jiff::Timestamp;
 
-use crate::atomic_file::{self, WriteMode};
 use crate::failure::{FailureKind, kind_of};
-use crate::files::check_empty_folder;
 use crate::model::finding::{Finding, ids};
 use crate::state::config::{ConfigFile, uncommitted_config};
+use crate::state::files::check_empty_folder;
 use crate::state::{Deployment, Workspace};
 use crate::suggestion::{Flag, Hint, placeholder};
+use crate::system::atomic_file::{self, WriteMode};
 use crate::workflow::recovery::{
     DirectOptions, ManualOptions, ProvenChanges, RecoveryOutcome, RecoveryRequest, build_report,
     command_after_merge, failure_if_refused, plan_manual_change, plan_recovery,

@@ -6,7 +6,6 @@ use std::collections::BTreeMap;
 
 use super::source::LiveSource;
 use crate::backup_review::{BeforeAndAfter, ClusterChange, Neighbours, OperatorInUse};
-use crate::compatibility::Crds;
 use crate::errors::error_messages;
 use crate::kubernetes::ListRequest;
 use crate::model::cluster::Cluster;
@@ -17,6 +16,7 @@ use crate::model::object::{BACKUP_KIND, PXC_GROUP};
 use crate::model::observed::BackupObject;
 use crate::model::version::Version;
 use crate::state::Deployment;
+use crate::version_check::Crds;
 
 type BackupList = Result<Vec<BackupObject>, RequestError>;
 

@@ -25,7 +25,6 @@ use crate::model::finding::{Finding, ids};
 use crate::model::live::LiveData;
 use crate::model::object::PXC_GROUP;
 use crate::model::path::RepoPath;
-use crate::parallel;
 use crate::preview::changed_roots::{
     ChangedRoot, SiteMarks, check_deleted_owners, check_generated_applications, check_owner_pairs,
     check_recreated_applications, check_unsettled_sets, find_new_root, is_touched,
@@ -33,6 +32,7 @@ use crate::preview::changed_roots::{
 };
 use crate::preview::{self, PredictedCluster, ReleaseChange, RootChange};
 use crate::state::Workspace;
+use crate::threads::parallel;
 
 /// The roots that change, before they are built.
 pub(super) struct DiscoveredChanges {

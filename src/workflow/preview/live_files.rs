@@ -11,12 +11,12 @@ use anyhow::Context as _;
 use serde_json::Value;
 
 use crate::failure::{Failure, refused};
-use crate::files::{decode_text, read_text};
 use crate::model::live::{ErrorReason, ReadResult, RequestError};
 use crate::model::object::{Object, ObjectId, PXC_GROUP, UnversionedKey};
 use crate::model::shell::kubectl_command_for;
 use crate::model::yaml;
 use crate::redact::secret_filter;
+use crate::state::files::{decode_text, read_text};
 use crate::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
 
 const MAX_FILE_MIB: u64 = 256;

@@ -15,8 +15,8 @@ use crate::model::config::Config;
 use crate::model::finding::{Finding, ids};
 use crate::model::live::ReadResult;
 use crate::model::object::ObjectId;
-use crate::parallel;
 use crate::preview::changed_roots::ChangedRoot;
+use crate::threads::parallel;
 
 /// The generated Applications of all sites.
 #[derive(Default)]

@@ -14,7 +14,6 @@ use super::restores::RestoreReader;
 use super::source::{LiveSource, SchemaDocuments};
 use super::{LiveOptions, SecretAccess};
 use crate::backup_review::{ClusterChange, ReviewFacts};
-use crate::compatibility::Crds;
 use crate::integrity::RestoreVersions;
 use crate::kubernetes::{DryRunRequest, ReadDetail};
 use crate::model::cluster::ClusterId;
@@ -22,7 +21,6 @@ use crate::model::finding::{Finding, ids};
 use crate::model::live::{ErrorReason, LiveData, ReadResult, RequestError, ResourceScope};
 use crate::model::object::{Object, ObjectId, PXC_GROUP};
 use crate::model::version::Version;
-use crate::parallel;
 use crate::preview::DeclaredSecrets;
 use crate::preview::changed_roots::{
     ChangedRoot, SiteMarks, add_handover_warnings, name_shared_root, remove_roots_of_other_sites,
@@ -35,6 +33,8 @@ use crate::preview::{
 };
 use crate::state::Deployment;
 use crate::suggestion::{Arguments, Flag, Hint};
+use crate::threads::parallel;
+use crate::version_check::Crds;
 
 pub(super) struct LiveReader {
     pub(super) source: LiveSource,

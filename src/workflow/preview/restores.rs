@@ -8,7 +8,6 @@ use jiff::Timestamp;
 
 use super::source::LiveSource;
 use super::{LiveOptions, SecretAccess};
-use crate::compatibility::Crds;
 use crate::discovery::Root;
 use crate::integrity::{RestoreVersions, operator_image_version};
 use crate::kubernetes::{KubeClient, ListRequest};
@@ -25,6 +24,7 @@ use crate::state::Deployment;
 use crate::state::ProbeCache;
 use crate::state::sites::ClusterStorages;
 use crate::suggestion::{Flag, Hint};
+use crate::version_check::Crds;
 use crate::workflow::shared::integrity::{
     BackupChecker, CheckOptions, StorageKeys, list_operator_pods,
 };

@@ -13,11 +13,11 @@ use crate::model::finding::{Finding, ids};
 use crate::model::live::ReadResult;
 use crate::model::name::closest_name;
 use crate::model::observed::ClusterState;
-use crate::parallel;
 use crate::report::abbreviate_list;
 use crate::setup::{ContextChoice, ContextSource, Sighting, choose_contexts};
 use crate::state::sites::{SiteListing, check_identity, cluster_request};
 use crate::suggestion::{Flag, Hint, placeholder};
+use crate::threads::parallel;
 
 /// The most contexts that are read without being named. Each may start a credential plugin.
 const MAX_UNNAMED_CONTEXTS: usize = 32;

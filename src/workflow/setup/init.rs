@@ -22,14 +22,13 @@ use super::settlement::Settlement;
 use super::steps::{SetupState, WrittenCronJob, WrittenDraft, WrittenPipeline};
 use super::subject::SetupSubject;
 use super::work_tree::write_files;
-use crate::download;
 use crate::failure::refused;
 use crate::fleet::context_hint;
 use crate::forge::ForgeKind;
 use crate::model::config::{Config, ForgeName};
 use crate::model::finding::{Finding, ids};
 use crate::model::git_address::GitAddress;
-use crate::provenance::Declaration;
+use crate::net::download;
 use crate::render::rbac::{SiteRoles, render_manifests};
 use crate::render::setup::{
     CRONJOB_FILE, CronJob, CronJobSet, NewFile, Pipeline, add_declarations,
@@ -43,6 +42,7 @@ use crate::setup::{
     ReleaseUrl, Scheduler, gitlab_stage, namespace_access, parse_branch, warn_deployed_top_folder,
     warn_ignored_schedule, warn_internal_storages, warn_plain_folders,
 };
+use crate::source_proof::Declaration;
 use crate::state::config::find_work_tree_config;
 use crate::state::{BuildOptions, RepositoryOptions, Workspace};
 use crate::suggestion::{Flag, Hint, placeholder};

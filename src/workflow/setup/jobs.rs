@@ -5,11 +5,11 @@ use std::path::Path;
 
 use anyhow::Context as _;
 
-use crate::files;
 use crate::git::Repository;
 use crate::model::yaml;
 use crate::render::setup::{CRONJOB_FILE, is_cronjob_overlay};
 use crate::setup::{Account, CiSystem, GITLAB_ENTRY_FILE, GITLAB_JOBS_FILE};
+use crate::state::files;
 
 const CI_SYSTEMS: [CiSystem; 3] = [CiSystem::GitHub, CiSystem::GitLab, CiSystem::Gitea];
 

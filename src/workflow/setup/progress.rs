@@ -10,9 +10,9 @@ use super::subject::SetupSubject;
 use crate::kubernetes::{KubeOptions, ReadDetail, ReadRequest};
 use crate::kustomize::files::Files as _;
 use crate::model::object::ObjectId;
-use crate::parallel;
 use crate::report::{FileOutcome, InitFile};
 use crate::setup::Program;
+use crate::threads::parallel;
 
 /// How far the files of `init` have come on their way to the base branch.
 #[derive(Clone, Copy, PartialEq, Eq)]

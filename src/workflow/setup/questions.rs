@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use crate::model::config::HelmValuesEntry;
-use crate::provenance::Declaration;
 use crate::setup::{FoundSource, SourceKind, declare_from_sites};
+use crate::source_proof::Declaration;
 
 const ANSWERS: &str = "y = yes, n = it is not deployed at all, Enter = leave it open";
 

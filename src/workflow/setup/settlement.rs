@@ -11,9 +11,9 @@ use super::sources::find_sources;
 use super::subject::SetupSubject;
 use crate::kustomize::encoding;
 use crate::model::config::Config;
-use crate::provenance::{Declaration, Provenance};
 use crate::render::setup::{NewFile, add_declarations};
 use crate::setup::FoundSource;
+use crate::source_proof::{Declaration, Provenance};
 use crate::state::config::find_work_tree_config;
 
 /// The sources of a repository, and the new entries for its `leeward.yaml`.

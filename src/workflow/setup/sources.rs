@@ -9,11 +9,11 @@ use crate::fleet::Fleet;
 use crate::kubernetes::KubeOptions;
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::path::RepoPath;
-use crate::parallel;
-use crate::provenance::{LiveView, Provenance, Source};
 use crate::setup::{FoundSource, SourceKind, combine_provenances};
+use crate::source_proof::{LiveView, Provenance, Source};
 use crate::state::Deployment;
-use crate::state::provenance::Provenances;
+use crate::state::source_proof::Provenances;
+use crate::threads::parallel;
 
 /// A root that builds, with its clusters.
 struct Candidate {

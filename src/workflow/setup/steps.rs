@@ -13,12 +13,12 @@ use crate::forge::ForgeKind;
 use crate::model::config::Config;
 use crate::model::drill;
 use crate::model::object::ObjectId;
-use crate::provenance::{Declaration, Provenance};
 use crate::report::{InitFile, Requirement, RequirementKind, SetupStep};
 use crate::setup::{
     Account, CiSystem, ContextChoice, ContextSource, GITLAB_ENTRY_FILE, GITLAB_JOBS_FILE,
     PinnedArchive, Program, Scheduler,
 };
+use crate::source_proof::{Declaration, Provenance};
 use crate::state::RepositoryOptions;
 use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, quoted};
 

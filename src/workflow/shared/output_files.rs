@@ -8,8 +8,8 @@ use std::path::Path;
 use anyhow::Context as _;
 use serde_json::Value;
 
-use crate::atomic_file::{PendingFile, WriteMode};
 use crate::failure::{external, refused};
+use crate::system::atomic_file::{PendingFile, WriteMode};
 
 use crate::report::{Report as _, VerdictListReport, VerdictReport};
 use crate::suggestion::{Flag, Hint, placeholder};

@@ -14,10 +14,10 @@ use crate::lifecycle::IncidentState;
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::incident::{Incident, IncidentCluster};
 use crate::model::path::RepoPath;
-use crate::parallel;
 use crate::state::incidents::IncidentRecord;
 use crate::state::{Deployment, Workspace};
 use crate::suggestion::{Subcommand, SuggestedCommand};
+use crate::threads::parallel;
 
 #[derive(Default)]
 pub(super) struct IncidentClusters {

@@ -18,8 +18,8 @@ use crate::model::binlog::BinlogExpiry;
 use crate::model::finding::Finding;
 use crate::model::incident::{Action, Incident, Stage};
 use crate::model::repair::RepairSettings;
-use crate::next::status::{IncidentProgress, StageEvidence, StatusRow, list_commands};
-use crate::next::{FlagOrder, Invocation, Step};
+use crate::next_step::status::{IncidentProgress, StageEvidence, StatusRow, list_commands};
+use crate::next_step::{FlagOrder, Invocation, Step};
 use crate::redact;
 use crate::report::{ClockReport, IncidentGitState, IncidentStatus, LiveStatus};
 use crate::state::incidents::{

@@ -23,7 +23,7 @@ use crate::model::finding::Finding;
 use crate::model::incident::{Action, Incident};
 use crate::model::observed::{BackupObject, BackupState, ClusterState};
 use crate::model::version::Version;
-use crate::next::status::StageEvidence;
+use crate::next_step::status::StageEvidence;
 use crate::plan::failback_proof_storages;
 use crate::report::{LiveBackup, LiveStatus};
 use crate::state::config::config_or_warning;

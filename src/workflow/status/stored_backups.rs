@@ -11,14 +11,15 @@ use crate::integrity::{CheckedBackups, Expirations};
 use crate::model::backup::Storage;
 use crate::model::cluster::ClusterId;
 use crate::model::incident::Incident;
-use crate::next::Keys;
+use crate::next_step::Keys;
 use crate::s3::S3Credentials;
 use crate::state::Sites;
 use crate::state::credentials_file::{CredentialsFile, find_key_file};
+use crate::state::files;
 use crate::state::sites::LiveCluster;
 use crate::suggestion::{Flag, Hint, placeholder};
+use crate::threads::parallel;
 use crate::workflow::shared::integrity::{BackupChecker, CheckOptions, StorageKeys};
-use crate::{files, parallel};
 
 /// During an incident, a storage that hangs is the normal case.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);

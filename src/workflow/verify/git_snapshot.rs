@@ -8,9 +8,9 @@ use super::PollOptions;
 use super::desired::build_desired_cluster;
 use crate::fleet::Fleet;
 use crate::git::Base;
-use crate::memo::Memo;
 use crate::state::incidents::Proposal;
 use crate::state::{Deployment, Workspace};
+use crate::threads::memo::Memo;
 use crate::verify::{self, Check, DesiredCluster, ExpectedChange, MergedState};
 
 pub(super) struct GitSnapshot<'a> {

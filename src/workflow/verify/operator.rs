@@ -6,13 +6,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value;
 
 use super::reader::PollReader;
-use crate::files::decode_secret_entry;
 use crate::kubernetes::{KubeClient, ReadDetail};
 use crate::model::incident::Stage;
 use crate::model::live::{ReadResult, RequestError};
 use crate::model::new_key::{NewKey, fingerprint};
 use crate::model::object::{PXC_GROUP, RESTORE_KIND};
 use crate::model::observed::RestoreObject;
+use crate::state::files::decode_secret_entry;
 use crate::verify::{ExpectedChange, ObservedSecret, SecretState, UnfinishedRestore};
 
 const ACCESS_KEY: &str = "AWS_ACCESS_KEY_ID";

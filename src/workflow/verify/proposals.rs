@@ -13,10 +13,10 @@ use crate::errors::to_failure;
 use crate::failure::Failure;
 use crate::fleet::Fleet;
 use crate::git::{Base, Repository};
-use crate::memo::Memo;
 use crate::model::incident::{Incident, IncidentCluster};
 use crate::state::incidents::{ClusterScope, Proposal, ProposalQuery, Proposals};
 use crate::state::{Deployment, Workspace};
+use crate::threads::memo::Memo;
 use crate::verify::DesiredCluster;
 
 /// What Git says about the selected clusters at one time.

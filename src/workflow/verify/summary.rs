@@ -6,8 +6,8 @@ use super::{BackupSelection, VerifyRequest};
 use crate::integrity::Restorability;
 use crate::kubernetes::ReadDetail;
 use crate::lifecycle::IncidentState;
-use crate::next::verify::{ClusterResult, VerifyRun};
-use crate::next::{BackupChoice, FlagOrder, Invocation, Keys};
+use crate::next_step::verify::{ClusterResult, VerifyRun};
+use crate::next_step::{BackupChoice, FlagOrder, Invocation, Keys};
 use crate::suggestion::Flag;
 
 /// `polled` has the clusters with a verdict, and must not be empty.

@@ -14,11 +14,11 @@ use crate::failure::{Failure, refused};
 use crate::kubernetes::{KubeClient, KubeOptions};
 use crate::model::incident::Stage;
 use crate::model::name::closest_name;
-use crate::parallel;
 use crate::state::Workspace;
 use crate::state::incidents::Proposal;
 use crate::state::sites::access_for_single;
 use crate::suggestion::{ArgumentValue, Flag, Hint};
+use crate::threads::parallel;
 use crate::workflow::shared::integrity::{CheckOptions, StorageKeys};
 
 /// What the polls of all sites have in common.

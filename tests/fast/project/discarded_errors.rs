@@ -14,7 +14,7 @@ use super::sources::source_files;
 const GUARDED_PATHS: [&str; 14] = [
     "crates/core/src/discovery",
     "src/state/deployment",
-    "src/state/provenance.rs",
+    "src/state/source_proof.rs",
     "src/state/sites",
     "src/state/workspace.rs",
     "src/workflow/advance",

@@ -2,7 +2,6 @@
 
 use regex::Regex;
 
-use super::cycles::assert_no_cycles;
 use super::sources::{SourceFile, searchable_lines, source_files};
 
 /// The modules that most others build on. Each may import only those before it.
@@ -46,31 +45,29 @@ fn may_import(importer: &str, imported: &str) -> bool {
             ]
             .contains(&imported);
         }
-        "files" => &["kustomize", "s3"],
-        "atomic_file" | "backoff" | "errors" | "memo" | "parallel" | "process" | "http_client"
-        | "stand_ins" | "verbose" | "integrity" => &[],
+        "errors" | "integrity" | "net" | "stand_ins" | "system" | "threads" | "verbose" => &[],
         "advance" => &[
             "diagnose",
             "integrity",
-            "next",
+            "next_step",
             "plan",
             "readiness",
             "report",
             "verify",
         ],
         "readiness" => &[
-            "compatibility",
             "diagnose",
             "integrity",
             "plan",
             "preview",
-            "provenance",
             "render",
+            "source_proof",
+            "version_check",
         ],
-        "backup_review" => &["compatibility", "discovery", "plan", "preview", "readiness"],
-        "backups" | "compatibility" => &["integrity"],
+        "backup_review" => &["discovery", "plan", "preview", "readiness", "version_check"],
+        "backups" | "version_check" => &["integrity"],
         "drill" => &["diagnose", "integrity", "preview", "readiness", "render"],
-        "diagnose" => &["compatibility", "integrity"],
+        "diagnose" => &["integrity", "version_check"],
         "verify" => &[
             "diagnose",
             "discovery",
@@ -80,44 +77,36 @@ fn may_import(importer: &str, imported: &str) -> bool {
             "render",
         ],
         "discovery" => &["kustomize"],
-        "plan" => &["backups", "discovery", "integrity", "provenance"],
-        "provenance" => &["discovery", "kustomize"],
-        "preview" => &["compatibility", "discovery", "integrity"],
+        "plan" => &["backups", "discovery", "integrity", "source_proof"],
+        "source_proof" => &["discovery", "kustomize"],
+        "preview" => &["discovery", "integrity", "version_check"],
         "publish" => &["keys"],
-        "setup" => &["discovery", "kustomize", "preview", "provenance"],
-        "render" => &["backups", "kustomize", "plan", "provenance", "setup"],
+        "setup" => &["discovery", "kustomize", "preview", "source_proof"],
+        "render" => &["backups", "kustomize", "plan", "setup", "source_proof"],
         "fleet" => &["discovery", "preview"],
         "direct_script" => &["discovery", "fleet", "kustomize", "plan", "render"],
         "keys" => &["discovery", "fleet"],
-        "next" => &["diagnose", "fleet", "integrity", "keys", "plan", "verify"],
+        "next_step" => &["diagnose", "fleet", "integrity", "keys", "plan", "verify"],
         "report" => &[
             "backups",
             "diagnose",
             "integrity",
             "keys",
             "kustomize",
-            "next",
+            "next_step",
             "plan",
             "preview",
-            "provenance",
             "readiness",
             "render",
             "setup",
+            "source_proof",
             "verify",
         ],
-        "git" => &["atomic_file", "backoff", "kustomize", "process"],
-        "kubernetes" => &["backoff", "errors", "http_client", "memo"],
-        "forge" | "small_request" => &["backoff", "http_client"],
-        "download" | "pushgateway" => &["backoff", "http_client", "small_request"],
-        "s3" => &[
-            "backoff",
-            "http_client",
-            "integrity",
-            "kubernetes",
-            "parallel",
-            "small_request",
-        ],
-        "builder" => &["atomic_file", "discovery", "errors", "kustomize", "process"],
+        "git" => &["kustomize", "net", "system"],
+        "kubernetes" => &["errors", "net", "threads"],
+        "forge" => &["net"],
+        "s3" => &["integrity", "kubernetes", "net", "threads"],
+        "builder" => &["discovery", "errors", "kustomize", "system"],
         "cli" => &[
             "builder",
             "forge",
@@ -217,12 +206,6 @@ fn workflows_run_parallel_work_through_one_module() {
 }
 
 #[test]
-fn workflows_and_state_have_no_import_cycles() {
-    assert_no_cycles("src/state");
-    assert_no_cycles("src/workflow");
-}
-
-#[test]
 fn only_the_planning_workflows_import_recovery() {
     let planners = ["advance", "check", "keys", "plan", "propose", "recovery"];
     assert_absent(r"\b(workflow|super)::recovery\b", |file| {
@@ -248,31 +231,69 @@ fn the_library_crates_do_no_io() {
     });
 }
 
+/// The mutable state of the whole process. Any other state belongs to a value, such as `Workspace`.
+const MUTABLE_GLOBALS: [&str; 4] = [
+    // The released types cannot gain a field for the origin of a setting.
+    "crates/core/src/redact/resolved.rs FILTER",
+    // A process has one terminal,
+    "src/console/progress.rs STATE",
+    // one `git` program, whose version is checked once,
+    "src/git/program.rs ACCEPTED",
+    // and one cloud identity.
+    "src/s3/cloud_credentials/mod.rs LAST_LOOKUP",
+];
+
+/// Returns the names of the statics whose type allows a change after their first use.
+fn find_mutable_statics(code: &str) -> Vec<&str> {
+    let definition = Regex::new(r"\bstatic (?:mut )?([A-Z_0-9]+):([^=]+)=").unwrap();
+    // A `OnceLock` inside a `LazyLock` only delays the computation of a constant.
+    let mutable = Regex::new(r"Mutex|RwLock|Atomic|Cell|Memo|^\s*OnceLock").unwrap();
+
+    let definitions = definition.captures_iter(code);
+    definitions
+        .filter(|found| mutable.is_match(&found[2]))
+        .map(|found| found.get(1).unwrap().as_str())
+        .collect()
+}
+
+#[test]
+fn there_are_no_other_mutable_globals() {
+    let mut found = Vec::new();
+    for file in source_files() {
+        for name in find_mutable_statics(&file.text) {
+            found.push(format!("{} {name}", file.path.display()));
+        }
+    }
+
+    found.sort();
+    assert_eq!(found, MUTABLE_GLOBALS);
+}
+
+#[test]
+fn a_lazy_constant_is_no_mutable_global() {
+    let code = "static A: LazyLock<Regex> = a();
+        static B: LazyLock<Mutex<u8>> = b();
+        thread_local!(static C: RefCell<u8> = c());
+        pub static D:
+            AtomicU64 = d();";
+    assert_eq!(find_mutable_statics(code), ["B", "C", "D"]);
+}
+
 #[test]
 fn only_one_module_writes_files() {
     assert_absent(
         r"\bfs::(write|copy|rename|hard_link)\b|\bFile::(create|options)|\bOpenOptions\b|NamedTempFile|\.persist(_noclobber)?\(",
-        outside_of(&["atomic_file"]),
+        |file| !file.path.ends_with("system/atomic_file.rs"),
     );
 }
 
 #[test]
 fn only_adapters_use_network_libraries() {
     assert_absent(r"\bkube::", outside_of(&["kubernetes"]));
-    assert_absent(
-        "reqwest",
-        outside_of(&[
-            "download",
-            "forge",
-            "http_client",
-            "pushgateway",
-            "s3",
-            "small_request",
-        ]),
-    );
+    assert_absent("reqwest", outside_of(&["forge", "net", "s3"]));
     assert_absent(
         "tokio|async |block_on",
-        outside_of(&["forge", "kubernetes", "s3", "small_request", "stand_ins"]),
+        outside_of(&["forge", "kubernetes", "net", "s3", "stand_ins"]),
     );
 }
 

@@ -16,6 +16,7 @@ mod findings;
 mod flag_reference;
 mod flags;
 mod generated_page;
+mod import_graph;
 mod layers;
 mod pages;
 mod sources;

@@ -1,8 +1,8 @@
 //! `check` compares the versions of a cluster's parts, for each site on its own.
 
-use leeward_core::compatibility::Crds;
 use leeward_core::integrity::RestoreVersions;
 use leeward_core::model::yaml::parse_documents;
+use leeward_core::version_check::Crds;
 use serde_json::{Value, json};
 
 use crate::support::data;

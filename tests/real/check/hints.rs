@@ -3,8 +3,8 @@
 
 use std::collections::BTreeMap;
 
-use leeward_core::compatibility::Crds;
 use leeward_core::preview::schema::spelling::check_cluster_spec;
+use leeward_core::version_check::Crds;
 use serde_json::{Value, json};
 
 use crate::testbed::kubernetes::ControlPlane;

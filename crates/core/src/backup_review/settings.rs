@@ -3,7 +3,6 @@
 use jiff::Timestamp;
 
 use super::BeforeAndAfter;
-use crate::compatibility::{Crds, Setup};
 use crate::model::backup::Schedule;
 use crate::model::cluster::Cluster;
 use crate::model::finding::{Finding, Level, ids, mark_new_problems};
@@ -12,6 +11,7 @@ use crate::model::substitution::has_variable_or_placeholder;
 use crate::model::version::{Version, VersionRules};
 use crate::plan::check_settings;
 use crate::readiness::check_any_schedule;
+use crate::version_check::{Crds, Setup};
 
 /// The operator that runs a cluster, as far as it is known.
 #[derive(Debug, Clone, Default, PartialEq)]

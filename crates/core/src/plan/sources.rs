@@ -6,7 +6,7 @@ use super::Plan;
 use crate::model::cluster::ClusterId;
 use crate::model::finding::{Finding, Level};
 use crate::model::incident::Stage;
-use crate::provenance::Provenance;
+use crate::source_proof::Provenance;
 
 impl Plan {
     /// Refuses each cluster whose source is contradicted, and returns the assumptions about the others.

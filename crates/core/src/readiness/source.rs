@@ -2,7 +2,7 @@
 
 use super::{CheckKind, CheckResult};
 use crate::model::finding::{Finding, Level};
-use crate::provenance::Provenance;
+use crate::source_proof::Provenance;
 use crate::suggestion::{Subcommand, SuggestedCommand};
 
 /// An assumed source passes only if the live cluster fits it and can hold no proof, as when

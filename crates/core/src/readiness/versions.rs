@@ -1,9 +1,9 @@
 //! Converts the findings about a cluster's versions into the results and warnings of `check`.
 
 use super::{CheckKind, CheckResult};
-use crate::compatibility::Setup;
 use crate::integrity::RestoreVersions;
 use crate::model::finding::{Finding, Level};
+use crate::version_check::Setup;
 
 const CHECK: CheckKind = CheckKind::Versions;
 
@@ -61,9 +61,9 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::compatibility::Crds;
     use crate::model::backup::BackupSpec;
     use crate::model::server::ServerSettings;
+    use crate::version_check::Crds;
 
     #[test]
     fn only_a_known_operator_can_be_ready() {

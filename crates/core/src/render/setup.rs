@@ -10,11 +10,11 @@ use super::yaml_edit::YamlFile;
 use crate::failure::{Failure, refused};
 use crate::model::config::{CONFIG_FILE_NAMES, ForgeName};
 use crate::model::yaml;
-use crate::provenance::Declaration;
 use crate::setup::{
     Account, AdvanceSchedule, BufferDraft, CHECK_SCHEDULE, CiSystem, ContextChoice, ContextSource,
     GITLAB_ENTRY_FILE, GITLAB_JOBS_FILE, PinnedArchive, Scheduler, to_label,
 };
+use crate::source_proof::Declaration;
 
 /// The file with the `CronJob`s of `advance` and `check`.
 #[doc(hidden)]

@@ -8,8 +8,8 @@ use super::phrases::pluralize;
 use super::writer::TextWriter;
 use super::{Report, StyledText};
 use crate::model::config::ForgeName;
-use crate::provenance::Provenance;
 use crate::setup::{ContextChoice, ContextSource, FoundSource};
+use crate::source_proof::Provenance;
 use crate::suggestion::Hint;
 
 /// The most clusters that are listed without `--details`.

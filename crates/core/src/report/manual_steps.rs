@@ -3,7 +3,7 @@
 use super::ManualStep;
 use crate::lifecycle::{self, FailbackCondition, Undo};
 use crate::model::incident::{Action, Stage};
-use crate::next::manual::{APPLIED, ManualCommands};
+use crate::next_step::manual::{APPLIED, ManualCommands};
 use crate::plan::ClusterPlan;
 use crate::suggestion::{Hint, SuggestedCommand};
 

@@ -1,12 +1,12 @@
-//! Explains the steps that [`crate::next`] has chosen.
+//! Explains the steps that [`crate::next_step`] has chosen.
 
 use std::collections::BTreeSet;
 
 use super::{Advice, IncidentStatus, LaterCommand, NextAdvice, abbreviate_list};
 use crate::model::incident::Incident;
-use crate::next::Invocation;
-use crate::next::status::{IncidentProgress, Note};
-use crate::next::verify::{AfterVerify, ReadyClusters, VerifyRun};
+use crate::next_step::Invocation;
+use crate::next_step::status::{IncidentProgress, Note};
+use crate::next_step::verify::{AfterVerify, ReadyClusters, VerifyRun};
 use crate::redact;
 use crate::suggestion::{Hint, SuggestedCommand};
 

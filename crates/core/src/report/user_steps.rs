@@ -1,10 +1,10 @@
-//! Words the steps that [`crate::next::by_hand`] has chosen.
+//! Words the steps that [`crate::next_step::by_hand`] has chosen.
 
 use super::StyledText;
 use super::writer::TextWriter;
 use crate::diagnose::Remedy;
 use crate::model::incident::Action;
-use crate::next::by_hand::{UserStep, find_alternative};
+use crate::next_step::by_hand::{UserStep, find_alternative};
 use crate::suggestion::Hint;
 
 /// Returns the lines that end a report. `follows_step` means that the report names a step of its own.

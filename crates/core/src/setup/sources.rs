@@ -6,7 +6,7 @@ use crate::model::cluster::ClusterId;
 use crate::model::config::HelmValuesEntry;
 use crate::model::finding::ids;
 use crate::model::path::RepoPath;
-use crate::provenance::{Assumption, Basis, Declaration, LiveRelease, Provenance};
+use crate::source_proof::{Assumption, Basis, Declaration, LiveRelease, Provenance};
 use crate::suggestion::Hint;
 
 /// A file or folder that may be the source of a cluster.

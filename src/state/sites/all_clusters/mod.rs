@@ -18,12 +18,12 @@ use crate::kubernetes::KubeOptions;
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::config::Config;
 use crate::model::placement::Placement;
-use crate::parallel;
 use crate::report::ClusterRow;
 use crate::state::Sites;
 use crate::state::deployment::SurveyedFleet;
 use crate::state::unread::{UnreadReason, UnreadSource, live_cluster_keys};
 use crate::suggestion::{Flag, Hint, placeholder};
+use crate::threads::parallel;
 use site::{FoundCluster, GitIndex, Site};
 
 pub(crate) use unmanaged::{ListedCluster, SiteListing, UnlistedSite};

@@ -11,10 +11,10 @@ use crate::model::cluster::ClusterId;
 use crate::model::config::Config;
 use crate::model::live::RequestError;
 use crate::model::observed::{BackupObject, ClusterState, NamespaceBackups};
-use crate::parallel;
 use crate::state::Sites;
 use crate::state::sites::cluster_lookup::read_with_backups;
 use crate::state::unread::{UnreadSource, live_cluster_keys};
+use crate::threads::parallel;
 
 /// The result of listing the sites.
 #[derive(Default)]

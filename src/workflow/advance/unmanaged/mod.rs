@@ -18,7 +18,7 @@ use crate::model::cluster::Cluster;
 use crate::model::finding::{Finding, ids};
 use crate::model::live::ErrorReason;
 use crate::model::observed::{BackupObject, BackupState};
-use crate::next::full_backup_command;
+use crate::next_step::full_backup_command;
 use crate::plan::LiveRecords;
 use crate::report::{ClusterProgress, ClusterProtection, FindingReport};
 use crate::suggestion::Subcommand;

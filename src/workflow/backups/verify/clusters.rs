@@ -10,7 +10,6 @@ use crate::failure::refused;
 use crate::fleet::Fleet;
 use crate::kubernetes::KubeOptions;
 use crate::model::cluster::ClusterId;
-use crate::parallel;
 use crate::state::Declared;
 use crate::state::deployment::SurveyedFleet;
 use crate::state::sites::cluster_lookup::{self, NamespacedName};
@@ -20,6 +19,7 @@ use crate::state::sites::{
 use crate::state::unread::UnreadSource;
 use crate::state::{Sites, Workspace};
 use crate::suggestion::{Flag, Subcommand, SuggestedCommand, placeholder};
+use crate::threads::parallel;
 
 /// A cluster to verify.
 pub(super) struct SelectedCluster {

@@ -6,18 +6,18 @@ use super::clusters::{self, SelectedCluster, Selection};
 use super::{LiveSource, VerificationOutcome, VerificationRequest};
 use crate::errors::to_external_failure;
 use crate::failure::{Failure, refused};
-use crate::files;
 use crate::integrity::{Restorability, Unchecked};
 use crate::kubernetes::{KubeClient, ReadDetail, ReadRequest};
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::live::{ErrorReason, ReadResult};
 use crate::model::object::{BACKUP_KIND, ObjectId, PXC_GROUP};
 use crate::model::observed::{BackupObject, BackupState};
-use crate::next::full_backup_command;
+use crate::next_step::full_backup_command;
 use crate::redact::Resolved;
 use crate::report::{
     BackupVerificationReport, CheckedCluster, ClusterVerification, SkippedBackup, VerifiedBackup,
 };
+use crate::state::files;
 use crate::state::sites::LiveCluster;
 use crate::state::unread::UnreadSource;
 use crate::state::{Sites, Workspace};

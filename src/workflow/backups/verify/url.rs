@@ -10,7 +10,6 @@ use super::restores::RestoreWriter;
 use super::search::{SearchResult, search};
 use super::{VerificationOutcome, VerificationRequest};
 use crate::failure::{Failure, external, refused};
-use crate::files;
 use crate::integrity::{
     Binlog, DeletedObjects, FoundBackup, FoundCluster, RestoreVersions, Unchecked, UploadTimes,
     backup_start_time, cluster_in_name, pair_with_binlogs,
@@ -21,6 +20,7 @@ use crate::report::{
     BackupVerificationReport, CheckedCluster, ClusterVerification, VerifiedBackup,
 };
 use crate::s3::{Bucket, S3Credentials, S3Location, TlsTrust, cloud_credentials};
+use crate::state::files;
 use crate::suggestion::{Flag, Hint, placeholder};
 use crate::workflow::shared::integrity::{
     BinlogFolder, CheckOptions, InspectedBackup, read_binlogs_for,

@@ -17,7 +17,7 @@ use crate::model::backup::Storage;
 use crate::model::live::{Absence, ErrorReason, ReadResult, RequestError};
 use crate::model::object::{BACKUP_KIND, ObjectId, PXC_GROUP, PXC_KIND, RESTORE_KIND};
 use crate::model::observed::PodState;
-use crate::next::diagnose::diagnose_log_file;
+use crate::next_step::diagnose::diagnose_log_file;
 use crate::state::sites::cluster_lookup;
 use crate::suggestion::{Flag, Hint, placeholder};
 

@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
-use crate::files;
 use crate::model::backup::{BackupSpec, Storage};
+use crate::state::files;
 use crate::workflow::diagnose::ProbeOptions;
 use crate::workflow::shared::integrity::{StorageKeys, StorageSecrets};
 

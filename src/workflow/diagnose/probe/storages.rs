@@ -11,7 +11,7 @@ use crate::model::live::ErrorReason;
 use crate::model::name::closest_name;
 use crate::model::port_forward::SiteAccess;
 use crate::model::probe::{ProbeFinding, ProbeLog};
-use crate::next::diagnose::URL_PLACEHOLDER;
+use crate::next_step::diagnose::URL_PLACEHOLDER;
 use crate::s3::{S3Location, StorageProbe, UnsupportedStorage, probe_via};
 use crate::suggestion::{ArgumentValue, Flag, Hint, placeholder};
 use crate::workflow::diagnose::input::LogInput;

@@ -15,13 +15,13 @@ use crate::model::finding::{Finding, ids};
 use crate::model::path::RepoPath;
 use crate::model::placement::assign_sites;
 use crate::model::selector::Selector;
-use crate::parallel;
 use crate::state::changes::FileChanges;
 use crate::state::config::{config_or_warning, uncommitted_config};
 use crate::state::deployment::{BrokenRoot, RootResults};
 use crate::state::incidents::Incidents;
 use crate::state::{Deployment, Workspace};
 use crate::suggestion::{Flag, Hint};
+use crate::threads::parallel;
 use crate::workflow::recovery::request::RecoveryRequest;
 use crate::workflow::recovery::selection::requested_incident::RequestedIncident;
 

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use super::live_backups::LiveBackups;
 use crate::model::cluster::ClusterId;
 use crate::model::incident::Action;
-use crate::provenance::{Provenance, Source};
-use crate::state::provenance::Provenances;
+use crate::source_proof::{Provenance, Source};
 use crate::state::sites::{Observations, access_for};
+use crate::state::source_proof::Provenances;
 use crate::suggestion::{Flag, SuggestedCommand};
 use crate::workflow::recovery::base::PlanContext;
 

@@ -22,9 +22,9 @@ use super::base::without_incident::BaseWithoutIncident;
 use super::plans_by_root::group_by_root;
 use crate::model::incident::Stage;
 use crate::model::path::RepoPath;
-use crate::parallel;
 use crate::plan::Plan;
 use crate::state::changes::{FileChanges, with_changes};
+use crate::threads::parallel;
 use editor::{PlannedOverlay, PlannedRoot, RebuiltCluster, RootEditor};
 
 /// Renders, activates and proves every root that has a cluster of the plan.

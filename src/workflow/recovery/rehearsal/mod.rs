@@ -26,14 +26,14 @@ use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::config::Config;
 use crate::model::finding::{Finding, Level};
 use crate::model::incident::Incident;
-use crate::provenance::Provenance;
 use crate::readiness::{
     FolderConflicts, OutageRehearsal, RehearsalError, SharedFolders, warn_assumed_source,
 };
 use crate::setup::warn_plain_folders;
+use crate::source_proof::Provenance;
 use crate::state::Workspace;
-use crate::state::provenance::Provenances;
 use crate::state::sites::Observations;
+use crate::state::source_proof::Provenances;
 use crate::state::unread::UnreadSource;
 use outages::{ServerIndex, group_by_outage};
 use runner::OutageRunner;

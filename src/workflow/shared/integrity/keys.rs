@@ -11,13 +11,13 @@ use jiff::Timestamp;
 use serde_json::Value;
 
 use super::cloud_access;
-use crate::files;
 use crate::kubernetes::{ReadDetail, ReadRequest};
 use crate::model::backup::Storage;
 use crate::model::live::{ErrorReason, ReadResult, RequestError};
 use crate::model::object::ObjectId;
 use crate::redact::Resolved;
 use crate::s3::{Bucket, S3Credentials, S3Location, StalledServers, TlsTrust, UnsupportedStorage};
+use crate::state::files;
 use crate::state::sites::ClusterStorages;
 use crate::suggestion::{Flag, Hint};
 

@@ -1,7 +1,6 @@
 //! Reads the versions that a restore depends on, where Git and `leeward.yaml` do not settle them.
 
 use super::objects::ObjectReader;
-use crate::compatibility::Series;
 use crate::integrity::{
     Continuity, MAX_METADATA_BYTES, OPERATOR_SELECTOR, RestoreVersions, StoredBackup,
 };
@@ -12,6 +11,7 @@ use crate::model::version::Version;
 use crate::preview::restore::BackupFormat;
 use crate::s3::Bucket;
 use crate::state::sites::{ClusterStorages, cluster_request};
+use crate::version_check::Series;
 
 /// Reads `crVersion` of the live cluster. If a manifest has none, the operator that first sees the
 /// cluster sets its own version, which later operators keep.

@@ -10,7 +10,6 @@ use super::{RunClock, list_storage_classes};
 use crate::diagnose::{Cause, diagnose_probe};
 use crate::failure::{Failure, FailureKind};
 use crate::kubernetes::{KubeClient, ListResult};
-use crate::memo::Memo;
 use crate::model::backup::Storage;
 use crate::model::finding::ids;
 use crate::model::live::{ErrorReason, RequestError};
@@ -21,6 +20,7 @@ use crate::readiness::{CheckKind, CheckResult, Health, KeyExpiry, Readiness, che
 use crate::s3::{MinioAdmin, S3Credentials, S3Location, StorageProbe, TlsTrust, test_object_name};
 use crate::state::ProbeCache;
 use crate::state::sites::ClusterStorages;
+use crate::threads::memo::Memo;
 use crate::workflow::shared::integrity::StorageKeys;
 
 pub(crate) const SECRET_ACCESS_HINT: &str = "for the jobs, run `leeward rbac --script | sh`; for another account, grant `get` on the Secrets of the storages and targets by name";

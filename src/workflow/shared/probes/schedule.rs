@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 use crate::model::backup::Storage;
-use crate::parallel;
+use crate::threads::parallel;
 
 /// The most servers that are waited for at the same time.
 const MAX_SERVERS: usize = 64;

@@ -8,7 +8,7 @@ use crate::advance::{AdvanceState, MAX_ROLLOUT_TIME, Progress, Reason};
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::finding::Level;
 use crate::model::observed::BackupObject;
-use crate::next::full_backup_command;
+use crate::next_step::full_backup_command;
 use crate::plan::has_storages_of_git;
 use crate::readiness::{Health, check_paused_binlogs};
 use crate::suggestion::{Flag, SuggestedCommand};

@@ -2,11 +2,11 @@
 
 use std::cmp::Reverse;
 
-use crate::compatibility::{KnownBug, known_bugs};
 use crate::diagnose::classify::is_bug_signature;
 use crate::diagnose::{Decision, Suspect};
 use crate::integrity::RestoreVersions;
 use crate::model::cause::{Cause, Confidence, Remedy};
+use crate::version_check::{KnownBug, known_bugs};
 
 const MAX_BUGS: usize = 2;
 

@@ -4,7 +4,6 @@ use serde_json::Value;
 
 use super::pending::{backup_spec, read_result};
 use super::review::Review;
-use crate::compatibility::Setup;
 use crate::model::finding::ids;
 use crate::model::live::ReadResult;
 use crate::model::name::{MAX_RESTORE_AND_CLUSTER_CHARS, abbreviate_list, parse_object_name};
@@ -12,6 +11,7 @@ use crate::model::object::ObjectId;
 use crate::model::observed::ClusterState;
 use crate::model::server::{ServerSettings, describe_local_volume};
 use crate::model::substitution::has_variable_or_placeholder;
+use crate::version_check::Setup;
 
 const DEPLOY_FIRST: &str = "merge the cluster first, and the Restore when the cluster is `ready`";
 

@@ -3,11 +3,11 @@
 use jiff::Timestamp;
 use serde_json::Value;
 
-use crate::compatibility::{Crds, Series};
 use crate::integrity::Restorability;
 use crate::model::backup::Storage;
 use crate::model::live::{ErrorReason, RequestError};
 use crate::model::version::Version;
+use crate::version_check::{Crds, Series};
 
 /// The versions, other Restores and stored data that a Restore is checked against.
 pub struct RestoreEvidence {

@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use super::pending::backup_spec;
 use super::review::Review;
-use crate::compatibility::known_bugs;
+use crate::version_check::known_bugs;
 
 impl Review<'_> {
     pub(super) fn check_job(&mut self) {

@@ -8,13 +8,13 @@ use serde_json::json;
 use super::PendingRestore;
 use super::pending::backup_spec;
 use super::review::Review;
-use crate::compatibility::known_bugs;
 use crate::integrity::{BinlogCheck, Continuity, GtidSet, Replay, backup_start_time};
 use crate::model::backup::Storage;
 use crate::model::finding::ids;
 use crate::model::live::LiveData;
 use crate::model::observed::BackupObject;
 use crate::preview::diff::normalize::annotation;
+use crate::version_check::known_bugs;
 
 const DATE_FORMAT: &str = "%Y-%m-%d %H:%M:%S";
 const REACHES_TARGET: &str = "whether the binlogs reach the target without a gap";

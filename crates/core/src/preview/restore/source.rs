@@ -7,7 +7,6 @@ use serde_json::{Value, json};
 use super::PendingRestore;
 use super::pending::{backup_spec, read_result};
 use super::review::Review;
-use crate::compatibility::Series;
 use crate::integrity::Completeness;
 use crate::model::backup::Storage;
 use crate::model::container_options::variables;
@@ -20,6 +19,7 @@ use crate::model::quantity::{Quantity, format_size};
 use crate::model::server::ServerSettings;
 use crate::redact::Resolved;
 use crate::suggestion::{Flag, Subcommand, SuggestedCommand};
+use crate::version_check::Series;
 
 /// Where a Restore reads its data.
 pub struct BackupLocation {

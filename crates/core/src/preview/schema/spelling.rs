@@ -11,7 +11,6 @@ use serde_json::{Value, json};
 use super::correction::find_correction;
 use super::defaults::UndeclaredField;
 use super::{KindSchema, SchemaSource, openapi};
-use crate::compatibility::Crds;
 use crate::integrity::RestoreVersions;
 use crate::model::cluster::Cluster;
 use crate::model::finding::{Finding, Level, ids, mark_new_problems};
@@ -20,6 +19,7 @@ use crate::model::server::stray_backup_fields;
 use crate::model::version::{NEWEST_KNOWN, Version};
 use crate::preview::changed_roots::ChangedRoot;
 use crate::preview::{PredictedCluster, ReleaseChange};
+use crate::version_check::Crds;
 
 static NEWEST_CLUSTER: LazyLock<KindSchema> = LazyLock::new(|| newest_schema(PXC_KIND));
 static NEWEST_RESTORE: LazyLock<KindSchema> = LazyLock::new(|| newest_schema(RESTORE_KIND));

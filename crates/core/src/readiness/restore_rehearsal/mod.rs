@@ -9,7 +9,6 @@ mod tests;
 use serde_json::{Value, json};
 
 use super::{CheckKind, CheckResult};
-use crate::compatibility::Crds;
 use crate::integrity::Restorability;
 use crate::model::backup::BackupSpec;
 use crate::model::cluster::Cluster;
@@ -21,6 +20,7 @@ use crate::model::version::Version;
 use crate::preview::restore::{DeclaredCluster, PendingRestore, RestoreEvidence};
 use crate::preview::schema::spelling;
 use crate::render::restore::restore_object;
+use crate::version_check::Crds;
 
 const CHECK: CheckKind = CheckKind::Backup;
 

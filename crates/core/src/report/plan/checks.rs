@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::PlanReport;
 use crate::model::finding::{Finding, Level, ids};
-use crate::provenance::ASSUMPTION_IDS;
+use crate::source_proof::ASSUMPTION_IDS;
 
 /// The ids of findings about checks that passed, each with its phrase.
 const PASSED: [(&str, &str); 3] = [

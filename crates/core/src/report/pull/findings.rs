@@ -7,10 +7,10 @@ use super::document::Document;
 use super::inline::{code, literal, prose, sentence, whole_code};
 use super::name_clusters;
 use crate::model::finding::{Finding, Level, ids};
-use crate::provenance::ASSUMPTION_IDS;
 use crate::report::phrases::{abbreviate_list, group_by_ordered_key, pluralize};
 use crate::report::plan::is_summarized;
 use crate::report::{FindingReport, PlanReport};
+use crate::source_proof::ASSUMPTION_IDS;
 use crate::suggestion::{Flag, Hint};
 
 /// Warnings that describe the normal result of a stage, and need nothing before the merge.

@@ -9,7 +9,7 @@ use crate::lifecycle::{
     self, BackupEvidence, FailbackCondition, IncidentState, NextStep, Rollout, Undo,
 };
 use crate::model::incident::{Action, Stage};
-use crate::next::{FlagOrder, Invocation, Proposal, Step};
+use crate::next_step::{FlagOrder, Invocation, Proposal, Step};
 use crate::plan::new_incident_command;
 use crate::report::escape::escaped;
 use crate::report::phrases::{group_by_ordered_key, pluralize};

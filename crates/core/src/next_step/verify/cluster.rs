@@ -3,7 +3,7 @@
 use crate::lifecycle::{self, BackupEvidence, IncidentState, NextStep, Rollout};
 use crate::model::cluster::ClusterId;
 use crate::model::incident::{Incident, Stage};
-use crate::next::BackupChoice;
+use crate::next_step::BackupChoice;
 use crate::verify::{CheckName, Outcome, Verdict};
 
 /// A cluster that has a verdict.

@@ -3,7 +3,7 @@
 use super::{AfterVerify, ReadyClusters, Rerun, VerifyRun};
 use crate::lifecycle::IncidentState;
 use crate::model::incident::Incident;
-use crate::next::{BackupChoice, BackupProof, Invocation, Keys, Proposal, Step, Verification};
+use crate::next_step::{BackupChoice, BackupProof, Invocation, Keys, Proposal, Step, Verification};
 use crate::suggestion::{Arguments, Flag, SuggestedCommand};
 
 impl VerifyRun<'_> {

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::model::incident::Incident;
-use crate::next::{Invocation, Proposal, Step};
+use crate::next_step::{Invocation, Proposal, Step};
 use crate::redact;
 use crate::suggestion::{Flag, Hint, SuggestedCommand};
 

@@ -6,8 +6,8 @@ use std::time::Duration;
 use reqwest::{Url, redirect};
 
 use crate::failure::{Failure, external};
-use crate::http_client;
-use crate::small_request;
+use crate::net::http_client;
+use crate::net::small_request;
 
 const MAX_REDIRECTS: usize = 5;
 

@@ -6,7 +6,7 @@ use super::Invocation;
 use crate::diagnose::{Cause, Check, Decision, Inspection, InspectionTarget, NextStep};
 use crate::integrity::OPERATOR_SELECTOR;
 use crate::model::incident::Action;
-use crate::next::diagnose::{DiagnoseRun, Source};
+use crate::next_step::diagnose::{DiagnoseRun, Source};
 use crate::suggestion::Subcommand::{Diagnose, Plan, Preview, Propose};
 use crate::suggestion::{ArgumentValue, Arguments, Flag, SuggestedCommand, placeholder};
 
@@ -90,7 +90,7 @@ impl DiagnoseRun<'_> {
         }
     }
 
-    pub(in crate::next) fn diagnose_again(
+    pub(in crate::next_step) fn diagnose_again(
         &self,
         step: &NextStep,
         cause: Cause,

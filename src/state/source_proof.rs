@@ -1,4 +1,4 @@
-//! Reads the objects that show who deploys a cluster. [`crate::provenance`] has the rules.
+//! Reads the objects that show who deploys a cluster. [`crate::source_proof`] has the rules.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,7 +12,7 @@ use crate::model::config::Config;
 use crate::model::live::ReadResult;
 use crate::model::object::ObjectId;
 use crate::model::observed::ClusterState;
-use crate::provenance::{FoundObjects, LiveView, Provenance, RepositoryFacts, Source};
+use crate::source_proof::{FoundObjects, LiveView, Provenance, RepositoryFacts, Source};
 
 pub(crate) type Provenances = BTreeMap<ClusterId, Provenance>;
 

@@ -4,8 +4,8 @@ use super::{incident, invocation};
 use crate::fleet::Fleet;
 use crate::lifecycle::IncidentState;
 use crate::model::incident::{Action, Incident, Stage};
-use crate::next::verify::{ClusterResult, VerifyRun};
-use crate::next::{BackupChoice, FlagOrder, Keys};
+use crate::next_step::verify::{ClusterResult, VerifyRun};
+use crate::next_step::{BackupChoice, FlagOrder, Keys};
 use crate::verify::Outcome::{self, Failed, Passed, Waiting};
 use crate::verify::{Check, CheckName, Verdict};
 

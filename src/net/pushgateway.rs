@@ -7,9 +7,9 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use reqwest::header::CONTENT_TYPE;
 use reqwest::{Method, Url};
 
-use crate::backoff::Backoff;
 use crate::failure::{Failure, external, usage};
-use crate::small_request;
+use crate::net::backoff::Backoff;
+use crate::net::small_request;
 
 const MAX_URL_BYTES: usize = 4096;
 const TIMEOUT: Duration = Duration::from_secs(5);

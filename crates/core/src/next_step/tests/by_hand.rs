@@ -4,7 +4,7 @@ use crate::diagnose::Remedy;
 use crate::model::finding::{Finding, ids};
 use crate::model::incident::Stage;
 use crate::model::progress::{Progress, Reason};
-use crate::next::by_hand::{
+use crate::next_step::by_hand::{
     OpenStage, Publication, UserStep, advance, find_alternative, step_after_advance,
     step_before_merge,
 };

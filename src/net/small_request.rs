@@ -6,7 +6,7 @@ use std::time::Duration;
 use reqwest::{Client, ClientBuilder, RequestBuilder, Url};
 
 use crate::failure::{Failure, external};
-use crate::http_client;
+use crate::net::http_client;
 
 const MAX_BYTES: usize = 1 << 20;
 

@@ -4,8 +4,8 @@ use std::path::Path;
 
 use super::invocation;
 use crate::diagnose::{Cause, Check, NextStep};
-use crate::next::FlagOrder;
-use crate::next::diagnose::{DiagnoseRun, ProbeChoices, Source};
+use crate::next_step::FlagOrder;
+use crate::next_step::diagnose::{DiagnoseRun, ProbeChoices, Source};
 use crate::suggestion::Flag;
 
 fn run_with_log() -> DiagnoseRun<'static> {

@@ -3,8 +3,8 @@
 use super::{incident, invocation};
 use crate::lifecycle::{BackupEvidence, IncidentState, Rollout};
 use crate::model::incident::{Action, Incident, Stage};
-use crate::next::status::{IncidentProgress, Note, StageEvidence, StatusRow, list_commands};
-use crate::next::{BackupChoice, BackupProof, FlagOrder, Keys, Proposal, Step, Verification};
+use crate::next_step::status::{IncidentProgress, Note, StageEvidence, StatusRow, list_commands};
+use crate::next_step::{BackupChoice, BackupProof, FlagOrder, Keys, Proposal, Step, Verification};
 
 fn after_backup(incident: &Incident) -> IncidentProgress<'_> {
     IncidentProgress {

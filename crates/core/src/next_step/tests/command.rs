@@ -1,7 +1,7 @@
 //! Tests of the conversion of a step into a command.
 
 use super::invocation;
-use crate::next::{BackupChoice, FlagOrder, Invocation, Keys, Step, Verification};
+use crate::next_step::{BackupChoice, FlagOrder, Invocation, Keys, Step, Verification};
 use crate::suggestion::{Flag, Subcommand, SuggestedCommand, placeholder};
 
 fn on_site(order: FlagOrder) -> Invocation<'static> {
