@@ -2,6 +2,9 @@
 //!
 //! The local end is a Unix socket in a private folder. So other users of the machine cannot connect,
 //! and a client keeps the Service's host name and port for TLS and signatures.
+//!
+//! If the Service has no ready pod or lacks the port, the storage is down. If it does not exist,
+//! has no selector, or refuses or breaks the forward, leeward cannot tell.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::Permissions;

@@ -1,4 +1,6 @@
 //! Tests the destinations of open pull requests, as their branches define them.
+//!
+//! If the account may not `get` a new Secret, the test only warns.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,7 @@
 //! Finds a change after which the schedules take far fewer backups.
+//!
+//! Removing one of several schedules deletes no backup, so it is a warning only if backups become
+//! rare.
 
 use jiff::Timestamp;
 

@@ -1,4 +1,7 @@
 //! Decides whether two storages write to the same place, and suggests the move between them.
+//!
+//! A move gives each cluster a folder of its own below the prefix, so its path differs from that of
+//! the reviewed edit.
 
 use crate::model::backup::Storage;
 use crate::model::cluster::Cluster;

@@ -2,6 +2,9 @@
 //!
 //! The target is an S3 location, a *buffer* of volumes, or a storage that the cluster already
 //! *lists*. This serves both an outage and a *planned move* away from a storage that still works.
+//!
+//! If the failed server has only binlogs, no schedule moves. A buffer then only pauses point-in-
+//! time recovery until the failback.
 
 mod binlog_folder;
 mod entry;

@@ -2,6 +2,7 @@
 //!
 //! The candidates are the Backups on storages that the cluster no longer writes to, and leeward's test
 //! backups on any storage. A candidate goes only if no [`Hold`] applies to it.
+//! The data of a person's own Backup without a finalizer stays in the bucket, and the script says so.
 
 mod decision;
 mod incidents;

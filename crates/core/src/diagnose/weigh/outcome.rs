@@ -303,6 +303,8 @@ fn ends_well(log: &Log) -> bool {
 
 /// Returns whether the user's log of a collector or an operator has finished all work that it has
 /// begun, and has overcome each failure. In a live cluster, the Backups show that instead.
+///
+/// Such a log is only likely healthy, because it shows only a part of the work.
 fn has_finished_its_work(log: &Log) -> bool {
     let last_of = |is_wanted: &dyn Fn(&Signature) -> bool| {
         let groups = log

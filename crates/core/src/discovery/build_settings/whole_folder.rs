@@ -21,7 +21,8 @@ const OTHERS_FOLDER: &str = ".leeward-others";
 /// The mark is a field at the top level, because a patch may replace all annotations.
 const MARK: &str = "leewardOtherPart";
 /// The whole folder is built once for each part, so a folder with more subfolders than this has each
-/// of them built alone.
+/// of them built alone. References between them, such as the name of a generated `ConfigMap`, are then
+/// not updated.
 const MAX_KUSTOMIZATIONS: usize = 32;
 /// The fields of a kustomization that give objects another name than their references have.
 const RENAMING_FIELDS: [&str; 4] = [

@@ -1,4 +1,8 @@
 //! Replaces the remotes of a kustomization with local copies, in memory.
+//!
+//! The result differs from that of kustomize in two ways. With `originAnnotations`, it names the
+//! local folder instead of the repository. And a file keeps the line endings of its commit, even if
+//! `.gitattributes` sets `eol`.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

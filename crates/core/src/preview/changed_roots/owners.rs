@@ -3,6 +3,9 @@
 //!
 //! Deleting an owner can delete everything it applied. An edit can change how the root is applied
 //! in a way that the root's own objects do not show.
+//!
+//! An owner counts as deleted if a change takes it out of its site, and as new if a change puts it
+//! in.
 
 use std::collections::{BTreeMap, BTreeSet};
 
