@@ -48,6 +48,7 @@ const ABOUT_READING: &[&str] = &[
 const ABOUT_WRITING: &[&str] = &[
     "workflow/advance/mod.rs",
     "workflow/advance/open_pulls.rs",
+    "workflow/advance/run_log.rs",
     "workflow/advance/server_keys.rs",
     "workflow/recovery/cleanup/storage_references.rs",
     "workflow/recovery/cleanup/writer.rs",

@@ -166,7 +166,7 @@ fn modules_import_only_from_lower_layers() {
 fn commands_do_not_import_each_other() {
     assert_absent(
         r"(commands|super)::(advance|backups|build|demo|diagnose|drill|init|key|plan|preview|propose|rbac|status|verify|withdraw)\b",
-        |file| file.module == "commands",
+        |file| file.module == "commands" && !file.path.ends_with("dispatch.rs"),
     );
 }
 

@@ -16,7 +16,7 @@ use crate::suggestion::{Flag, Hint};
 
 impl Reconciler<'_> {
     /// Adds to the verdict since when it has held and when the last backup ended, and records the former.
-    pub(super) fn date_verdict(&mut self) {
+    pub(super) fn add_times_to_verdict(&mut self) {
         let is_protected = self.decision.protection.state == ProtectionState::Protected;
         let since = (!is_protected && !self.is_chosen()).then(|| self.find_beginning());
         self.decision.deadline.records = self.list_records(since);

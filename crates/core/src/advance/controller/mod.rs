@@ -3,6 +3,10 @@
 //! [`decide`] is a pure function from [`ObservedCluster`] values to [`Decision`] values. If it needs
 //! a costly fact, it returns a [`Request`]. The caller adds the fact and calls it again.
 //!
+//! - A *risk* is a reason why a cluster is not protected.
+//! - A *rescue* is an unmerged incident that would get the cluster's backups running again.
+//! - A decision has *entries*, each with one step. Each is one line of the report.
+//!
 //! The rules are methods of the `Reconciler` in `reconciler`. For each cluster:
 //!
 //! 1. `verdict` lists its risks, and `grace` decides which of them may still pass by themselves.
@@ -106,22 +110,14 @@ pub fn decide(
     Ok((decisions, pull_requests))
 }
 
-/// A cluster that Git has had only for a short time need not exist yet.
+/// Returns the decision for a cluster that was not read. If it is absent and was only just added to
+/// Git, the run waits for the controller to create it.
 fn report_unread(cluster: &ObservedCluster<'_>) -> Result<Decision, Fact> {
     let unread = cluster
         .unread
         .as_ref()
         .expect("a cluster without live objects has a reason");
-    let is_new = unread.is_absent
-        && matches!(
-            cluster
-                .facts
-                .settled_spec
-                .as_ref()
-                .ok_or(Fact::SettledSpec)?,
-            Ok(None)
-        );
-    let (progress, message) = if is_new {
+    let (progress, message) = if unread.is_absent && is_new_in_git(cluster)? {
         let progress = Progress::new(Reason::Rollout, &unread.progress.message);
         (
             progress.waiting_for("Flux or Argo CD to create the cluster"),
@@ -140,12 +136,24 @@ fn report_unread(cluster: &ObservedCluster<'_>) -> Result<Decision, Fact> {
     })
 }
 
+/// Returns whether the last commit that has had time to roll out lacks the cluster.
+fn is_new_in_git(cluster: &ObservedCluster<'_>) -> Result<bool, Fact> {
+    let settled_spec = cluster
+        .facts
+        .settled_spec
+        .as_ref()
+        .ok_or(Fact::SettledSpec)?;
+    Ok(settled_spec.as_ref().is_ok_and(Option::is_none))
+}
+
 impl Reconciler<'_> {
     fn reconcile(mut self) -> Result<Decision, Fact> {
+        // 1. Judge whether the cluster is protected.
         self.judge_protection()?;
-        self.date_verdict();
+        self.add_times_to_verdict();
         self.cluster_grace = self.find_cluster_grace();
 
+        // 2. Find the next step of each open incident.
         self.follow_incidents()?;
         self.postpone_stages();
         if self.decision.entries.is_empty() {
@@ -155,6 +163,7 @@ impl Reconciler<'_> {
         }
         self.record_probes();
 
+        // 3. Get backups running again, which may replace that step.
         if let Some((rescue, pull)) = self.find_rescue_under_review() {
             self.pause_earlier_incidents(pull);
             match self.watch_during_review(rescue) {
@@ -163,7 +172,7 @@ impl Reconciler<'_> {
                 Err(Interrupt::Missing(fact)) => return Err(fact),
             }
         } else {
-            match self.protect() {
+            match self.find_urgent_step() {
                 Ok(Some(step)) => self.replace_step(step),
                 Ok(None) => {}
                 Err(interrupt) => self.replace_step(interrupt.into_step()?),
@@ -171,6 +180,8 @@ impl Reconciler<'_> {
         }
 
         self.limit_test_backups();
+
+        // 4. Fail the run for each risk that no step will remove in time.
         self.raise_alarm();
         self.request_backup_after_direct_failover();
         self.check_deadline()?;
@@ -179,17 +190,19 @@ impl Reconciler<'_> {
     }
 
     /// Returns the step that has to come before those of the incidents.
-    fn protect(&mut self) -> Result<Option<Step>, Interrupt> {
+    fn find_urgent_step(&mut self) -> Result<Option<Step>, Interrupt> {
         if self.is_rolling_out() {
             return Ok(self.check_during_rollout()?.map(Step::Report));
         }
 
+        // Drift means that the live backup settings differ from those in Git.
         let drift = self.check_drift()?;
         let response = self.respond_to_failure(drift.is_some())?;
         let main = &self.decision.entries[self.main_entry()];
         let awaits_approval = main.step.reason() == Some(Reason::Approval);
         match (response, drift) {
-            // A later stage cannot reach a cluster that does not follow Git.
+            // Propose the stage, but also raise an alarm: its merge has no effect until a person
+            // makes the cluster follow Git again.
             (Some(step @ Step::Propose(_)), Some(drift))
                 if drift.reason.state() == AdvanceState::NeedsPerson =>
             {
@@ -198,15 +211,17 @@ impl Reconciler<'_> {
                 Ok(Some(step))
             }
             (Some(step), _) if step.opens_pull_request() => Ok(Some(step)),
-            // Other clusters may need the merge.
+            // Report the drift beside the open pull request, not instead of it, because other
+            // clusters may need that pull request.
             (_, Some(drift)) if awaits_approval => {
                 self.add_alarm(drift);
                 Ok(None)
             }
             (_, Some(drift)) => Ok(Some(Step::Report(drift))),
+            // If the backups go to a buffer and an S3 target works now, moving there comes first.
             (Some(step), None) => Ok(self.leave_buffer()?.or(Some(step))),
             (None, None) => match self.check_protection()? {
-                // The pull request stays under review while the backup runs.
+                // A running backup does not replace the step that waits for approval.
                 Some(progress) if awaits_approval && progress.reason == Reason::Backup => Ok(None),
                 Some(progress) => Ok(Some(Step::Report(progress))),
                 None => self.leave_buffer(),

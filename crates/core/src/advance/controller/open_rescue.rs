@@ -22,7 +22,7 @@ impl<'a> Reconciler<'a> {
         let is_outage_over = may_work && (has_worked || self.find_recovery(rescue).is_some());
 
         let problem = if is_outage_over {
-            match self.protect()? {
+            match self.find_urgent_step()? {
                 Some(Step::Report(progress)) => Some(progress),
                 // No cluster may be in two pull requests.
                 Some(_) => self.find_other_failure(rescue),

@@ -33,9 +33,12 @@ pub(crate) fn advise(
         .or_else(|| advice_for_address(cause, classified.matched).filter(|_| has_one_host))
         .unwrap_or_else(|| cause.into());
 
-    // The advice asks for a check that the probe has already made.
-    if is_probed && advice.check.take().is_some() && cause.is_connection_failure() {
-        return cause.into();
+    // The probe has already made the check that the advice asks for.
+    if is_probed && advice.check.is_some() {
+        if cause.is_connection_failure() {
+            return cause.into();
+        }
+        advice.check = None;
     }
     if let Some(repair) = &mut advice.repair
         && repair.field == Setting::Region
@@ -48,7 +51,7 @@ pub(crate) fn advise(
 fn specific_advice(classified: &ClassifiedMatch<'_>) -> Option<Advice> {
     let (cause, matched) = (classified.meaning.cause, classified.matched);
     let from_signature = matched.signature.advice.map(Advice::from);
-    let is_signatures_cause = match matched.signature.meaning {
+    let signature_advice_applies = match matched.signature.meaning {
         LineMeaning::Cause(own_cause, _) => own_cause == cause,
         meaning => meaning == LineMeaning::ConnectionBroke && cause.side() == Side::Storage,
     };
@@ -74,7 +77,7 @@ fn specific_advice(classified: &ClassifiedMatch<'_>) -> Option<Advice> {
         }),
         // The earlier uploads already show what a check would.
         (Cause::ConnectionLost, _) => from_signature.filter(|advice| advice.check.is_none()),
-        _ if is_signatures_cause && from_signature.is_some() => from_signature,
+        _ if signature_advice_applies && from_signature.is_some() => from_signature,
         (Cause::DatabaseSide | Cause::ClusterWiring, Relevance::Service(service)) => Some(Advice {
             text: format!(
                 "this error is about {}, not the storage. Check it, its certificate and the network path to it",

@@ -73,7 +73,7 @@ pub(in crate::plan) fn decide_for_collector(
         ClusterReadiness::Unknown if !collector_settings_differ(current, repaired) => {
             CollectorDecision::Unaffected
         }
-        ClusterReadiness::Unknown if can_end_collector(subject, repaired) => {
+        ClusterReadiness::Unknown if old_settings_can_crash_collector(subject, repaired) => {
             CollectorDecision::MayBeFailing
         }
         ClusterReadiness::Unknown => CollectorDecision::CannotBlock,
@@ -89,7 +89,7 @@ pub(in crate::plan) fn collector_settings_differ(before: &BackupSpec, after: &Ba
 }
 
 /// Returns whether one of the settings that are replaced can make the collector exit.
-fn can_end_collector(subject: &PlanSubject, repaired: &BackupSpec) -> bool {
+fn old_settings_can_crash_collector(subject: &PlanSubject, repaired: &BackupSpec) -> bool {
     let rules = subject.rules;
     let current = &subject.current.backup;
     // These collectors survive errors of their storage, and have no time limit.
