@@ -15,7 +15,7 @@ use crate::model::live::{ErrorReason, RequestError};
 use crate::model::object::ObjectId;
 use crate::model::path::RepoPath;
 use crate::preview::{ApplyMethod, Basis, FieldChange, UnsureField};
-use crate::report::Report;
+use crate::report::Report as _;
 
 /// Generates text with Markdown, HTML and terminal escape sequences.
 fn hostile_text() -> impl Strategy<Value = String> {

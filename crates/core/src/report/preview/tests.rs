@@ -7,7 +7,7 @@ use crate::model::live::{ErrorReason, RequestError};
 use crate::model::object::ObjectId;
 use crate::model::path::RepoPath;
 use crate::preview::{ApplyMethod, Basis, FieldChange, UnsureField};
-use crate::report::{Report, Style};
+use crate::report::{Report as _, Style};
 use crate::suggestion::{Subcommand, SuggestedCommand};
 
 /// The exit code if merging changes something.

@@ -1,7 +1,7 @@
 //! Tests of the text, Markdown and JSON forms of a verdict.
 
 use super::*;
-use crate::report::Report;
+use crate::report::Report as _;
 use crate::verify::CheckName;
 
 /// Returns a verdict with one check of each outcome.
