@@ -87,8 +87,9 @@ impl<'de> GoDecoder<'de> {
         }
     }
 
-    /// Go folds case by Unicode rules, so it might match a non-ASCII key to a field. Such a key is
-    /// therefore reported as unsupported instead of invalid.
+    /// Returns the error for an unknown field. Go folds case by Unicode rules, so it might match a
+    /// non-ASCII key to a field. Such a key is therefore reported as unsupported instead of
+    /// invalid.
     fn unknown_field_error(&self, key: &str) -> BuildError {
         let field_path = if self.field_path.is_empty() {
             String::new()

@@ -59,7 +59,7 @@ pub(super) fn format_number(number: &Number, format_float: fn(f64) -> String) ->
 
 /// Writes a float as Go's `encoding/json` does.
 pub(super) fn json_float(value: f64) -> String {
-    // Go cleans e-09 to e-9.
+    // Go removes the leading zero of a negative exponent: `e-09` becomes `e-9`.
     with_exponent(value, 1e-6..1e21).replace("e-0", "e-")
 }
 

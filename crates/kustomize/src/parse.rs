@@ -229,6 +229,8 @@ fn without_added_line_break<'a>(value: &'a str, source: &str) -> Result<&'a str>
 
     let block_indentation = indentation(written).saturating_sub(indentation(parsed));
     let last_line = body.rsplit('\n').next().unwrap_or_default();
+    // Decide whether saphyr has added a line break. It has if the last line has content beyond the
+    // indentation of the block.
     let is_added = match last_line.len().cmp(&block_indentation) {
         Ordering::Greater => true,
         // The last line is empty, and only the indicator `+` keeps empty lines.

@@ -46,7 +46,9 @@ pub(super) fn follow(
     Ok(())
 }
 
-/// Returns `path` below the one folder around `owner_file` that has it, unless the top folder does.
+/// Searches the parent folders of `owner_file` for a subfolder at the relative `path`, and returns
+/// that subfolder if there is exactly one. Returns `None` if `path` exists at the top of the
+/// repository, because it then needs no prefix.
 fn find_below_prefix(
     files: &dyn Files,
     owner_file: &RepoPath,
@@ -67,7 +69,8 @@ fn find_below_prefix(
 }
 
 fn follow_copies(spec: &mut SyncSpec, id: &ObjectId, path: &RepoPath, sources: &[FileObject]) {
-    // Each site can have a generator of its own.
+    // Each site can have a generator of its own, so use the one whose file is nearest to the
+    // owner's file.
     let nearest = sources
         .iter()
         .filter_map(|source| Some((source, find_artifact(&source.object, id)?)))

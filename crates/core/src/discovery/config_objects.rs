@@ -96,8 +96,9 @@ impl<'a> ConfigObjects<'a> {
         Ok(if is_tie { None } else { first })
     }
 
-    /// Returns each `ConfigMap` with this name, with its file. One that a kustomization generates
-    /// has only its name, because its data takes a build.
+    /// Returns each `ConfigMap` with this name, with its file. For an entry of
+    /// `configMapGenerator`, the result is a stub with only the name, because only a build can
+    /// produce its data.
     pub(super) fn list_config_maps(&mut self, name: &str) -> anyhow::Result<Matches> {
         self.load(name)?;
         let mut found = self.by_name.get(name).cloned().unwrap_or_default();

@@ -207,7 +207,8 @@ impl ThisRepository {
     /// Returns whether an Argo CD `repoURL` may be this repository.
     pub(super) fn may_have_url(&self, url: &str) -> bool {
         let source = DeploySource::from_argo(&serde_json::json!({"repoURL": url}));
-        // Any path other than the top folder gives the benefit of the doubt to a fork.
+        // `folder` is a placeholder. With any path other than the top folder, `source_match` can
+        // accept an unknown URL as the upstream of a fork.
         self.source_match(&source, "folder").is_some()
     }
 

@@ -62,7 +62,8 @@ pub struct Deployers {
     unlocated: Vec<UnlocatedOwner>,
     /// The folders in the artifact of each root that an `ArtifactGenerator` copies.
     copied_folders: BTreeMap<RepoPath, Vec<Vec<RepoPath>>>,
-    /// The roots without a cluster whose owners nothing applies, with the sites of those owners.
+    /// The *dormant* roots, with the sites of their owners. A root is dormant if it has no cluster
+    /// and all its owners are turned off, because no kustomization includes their files.
     dormant_roots: BTreeMap<RepoPath, BTreeSet<Site>>,
     /// The manifest of the owner that applies its own site's entry point.
     bootstrap_owners: BTreeMap<RepoPath, Value>,
@@ -87,16 +88,17 @@ impl Deployers {
         self.dormant_roots.contains_key(root)
     }
 
-    /// Returns whether `other`, another revision, leaves out the same entry points that own the root
-    /// here. No owner has applied them in either revision, so none deletes or creates them.
+    /// Returns whether the root has owners here, and is dormant on all their sites in the revision
+    /// `other`. The owners then count as turned off in both revisions, so the change between the
+    /// two neither creates nor deletes the root's objects.
     pub fn is_dormant_in(&self, root: &RepoPath, other: &Self) -> bool {
         let mut owners = self.owners(root).iter();
         (other.dormant_roots.get(root))
             .is_some_and(|sites| owners.len() > 0 && owners.all(|own| sites.contains(&own.site)))
     }
 
-    /// Returns whether `entry` is only declared here, while a site applies it in the revision `other`.
-    /// The change between the two then deletes or creates it.
+    /// Returns whether no other owner applies `entry` in this revision, although one does in the
+    /// revision `other`. The change between the two then deletes or creates `entry`.
     pub fn is_detached(&self, entry: &SiteOwner, other: &Self) -> bool {
         (self.parents).is_detached(&entry.site, &self.entry_points, &other.parents)
     }
@@ -120,7 +122,8 @@ impl Deployers {
     }
 
     /// Returns why `entry`, an owner in the revision `base`, has no root here although it was not
-    /// removed. A file that could not be followed in `base` either says nothing about `entry`.
+    /// removed. If the owner's file could not be followed in `base` too, that failure is not new
+    /// and does not count as a reason.
     pub fn find_stranding(&self, entry: &SiteOwner, base: &Self) -> Option<Stranding> {
         let mut unlocated = self.unlocated.iter();
         if let Some(owner) = unlocated
@@ -228,7 +231,8 @@ impl IndexedTree<'_> {
 
         for sync in &self.owners.syncs {
             for root in self.roots_deployed_by(sync, &paths) {
-                // Somebody may apply such an owner by hand, and a cluster must not be overlooked.
+                // Treat a dormant owner as active if its root has a cluster. Somebody may apply the
+                // owner by hand, and a cluster must not be overlooked.
                 if sync.spec.is_dormant && !deployers.with_cluster.contains(&root) {
                     let file = sync.spec.site.entry_point.clone();
                     deployers.dormant_entry_points.insert(file);

@@ -54,7 +54,8 @@ pub(super) struct SyncSpec {
     pub(super) copied_folders: Vec<RepoPath>,
     /// The folders that other owners apply on the way from the entry point to this one.
     pub(super) parent_folders: Vec<RepoPath>,
-    /// Whether the owner's file is in a deployed folder whose kustomizations leave it out.
+    /// Whether the owner is turned off: its file is in a deployed folder, but no kustomization
+    /// there includes it.
     pub(super) is_dormant: bool,
     /// The files with variables of the owner whose values leeward does not read.
     pub(super) secret_files: Vec<RepoPath>,
@@ -122,7 +123,7 @@ impl FolderSync {
             Err(read_error) => return Err(read_error),
         };
         let settings = match BuildSettings::read(files, &spec.owner, &folder) {
-            // The build of the folder reports an invalid file of overrides.
+            // Ignore an invalid `.argocd-source*.yaml` here. The build of the folder reports it.
             Err(error) if error.is::<Failure>() => BuildSettings::default(),
             result => result?,
         };

@@ -9,7 +9,8 @@ use crate::model::former_ids::NameAffixes;
 /// A root whose clusters may have had other ids.
 #[doc(hidden)]
 pub struct FormerRoot {
-    /// The root with the owners that were known. Their settings were no part of its build.
+    /// The root with only the owners that those versions recognized. They did not apply an owner's
+    /// build settings.
     pub root: Root,
     pub affixes: NameAffixes,
     /// Whether the owner replaces names or namespaces. Otherwise it only fills in a missing namespace.

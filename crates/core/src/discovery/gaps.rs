@@ -31,7 +31,8 @@ static FOLDER_FIELD: LazyLock<Regex> = LazyLock::new(|| {
 pub struct Gaps {
     /// The unreadable files, by the root that includes them, or else by their own path.
     pub files: BTreeMap<RepoPath, UnreadableFile>,
-    /// The kustomizations that show no cluster, but signs of one. They hide it if they do not build.
+    /// The kustomizations in which no cluster was found, but which have signs of one, such as a
+    /// patch for it. If one of them does not build, it may hide a cluster.
     pub possible_roots: BTreeSet<RepoPath>,
     /// The kustomizations that show no cluster, although `leeward.yaml` names one in them.
     pub configured_roots: BTreeSet<RepoPath>,
@@ -137,7 +138,8 @@ impl IndexedTree<'_> {
             return Ok(Vec::new());
         }
 
-        // Objects that only refer to the source have a `spec`.
+        // Skip documents with a `spec`. A `ConfigMap` or Secret has none, so such a document only
+        // refers to the source.
         let may_define_source = |document: &str| {
             let has_name =
                 |kind| mentioned_names(document).any(|name| unresolved.contains(&(kind, name)));
@@ -199,8 +201,8 @@ impl IndexedTree<'_> {
             }
         }
 
-        // A root whose reference to the manifest is mistyped or remote still has its patches, or
-        // lies next to the manifest.
+        // Collect the signs of a cluster. If a root's reference to the cluster manifest is mistyped
+        // or remote, the root still has patches for the cluster, or is next to the manifest.
         let mut signs = Vec::new();
         for file in &self.scan.kustomizations {
             if file.text.contains(PXC_KIND) {

@@ -192,7 +192,8 @@ impl Walker<'_, '_, '_> {
             }
         }
 
-        // What a bootstrap object applies replaces what was read from the files as they are.
+        // Discard the `ConfigMap` objects that were read directly from the files. Following the
+        // bootstrap object records them again, as that object applies them.
         if !bootstrap_specs.is_empty() {
             traversal.config_maps.clear();
         }
@@ -314,7 +315,8 @@ impl Walker<'_, '_, '_> {
         } else {
             let mut rendered = (self.index).render(self.scan.files, input, &self.shared.cache)?;
             (rendered.objects).retain(|object| is_followed(object) || is_config_map(object));
-            // An inexact result has only the files that this pass selects.
+            // Cache only exact builds. The result of a failed build has only the objects of the
+            // files that this pass selects, and a later pass may select others.
             if rendered.is_exact && input.is_own_kustomization {
                 self.shared.builds.insert(key, rendered.objects.clone());
             }
@@ -332,7 +334,8 @@ impl Walker<'_, '_, '_> {
             .collect())
     }
 
-    /// Returns the sync specs of an object on a site, or records it if owners only refer to it.
+    /// Returns the sync specs of an object on a site. A `GitRepository` or `ConfigMap` has none,
+    /// and is recorded in `traversal` for the owners that refer to it.
     fn read_object(
         &mut self,
         file_object: FileObject,
@@ -394,7 +397,8 @@ impl Walker<'_, '_, '_> {
         let mut applications = application_set::expand(set, self.scan, &is_this_repository)?;
         let has_patch = set.value["spec"].get("templatePatch").is_some();
         if has_patch {
-            // The patch can replace any path.
+            // `templatePatch` is not evaluated and can replace any source path, so the Applications
+            // may deploy any folder.
             let doubts = applications.iter().filter_map(|entry| entry.doubt.clone());
             (traversal.unfollowed).extend(doubts.map(|reason| (file.clone(), reason)));
         } else {

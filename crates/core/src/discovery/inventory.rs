@@ -42,7 +42,8 @@ pub struct Inventory {
 }
 
 impl Inventory {
-    /// Returns the doubt whether an owner of the root deploys this repository or another one.
+    /// Returns a note if the source of one of the root's owners is only assumed to be this
+    /// repository.
     pub(crate) fn address_assumption(&self, root: &RepoPath) -> Option<&String> {
         self.address_assumptions.get(root)
     }
@@ -121,7 +122,8 @@ impl IndexedTree<'_> {
         let unreadable = self.find_unreadable_files(&roots)?;
         let mut unmanaged = self.unmanaged_clusters(&roots)?;
         for cluster in &mut unmanaged {
-            // A file that has several releases is not the obstacle of those that were read.
+            // Mark only clusters without a name as unreadable. A file can have several releases,
+            // and an error in one of them does not affect those that were read.
             if cluster.name.is_none()
                 && let Some(file) = unreadable.get(&cluster.file)
             {

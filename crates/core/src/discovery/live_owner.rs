@@ -56,8 +56,9 @@ impl LiveSync {
             return Ok(Some(rule.field.clone()));
         }
 
-        // The live cluster already has the effect of a patch. A patch that adds or replaces backup
-        // settings changes these placeholders, or fails on them.
+        // The live cluster already has the effect of each patch, so applying the patch again may
+        // change nothing. Replace its backup settings with a placeholder instead. A patch that adds
+        // or replaces backup settings then changes the placeholder, or fails on it.
         let mut probe = cluster.clone();
         probe["spec"]["backup"] = json!({"leeward": "placeholder"});
         let settings = BuildSettings::read(files, &self.0.owner, root)?;

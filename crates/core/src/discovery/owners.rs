@@ -64,8 +64,8 @@ pub(super) struct ControllerObjects {
 }
 
 impl ControllerObjects {
-    /// Adds the objects that scripts apply. A script often bootstraps an object that is also in a
-    /// file, and that copy is no second owner.
+    /// Adds the objects that scripts apply from here-documents. An object that is also in a file is
+    /// skipped: a script often bootstraps such an object, and its copy is not a second owner.
     fn add_here_documents(&mut self, scan: &TreeScan<'_>) {
         let name_of = |object: &Object| (object.id.kind.clone(), object.id.name.clone());
         let in_files: BTreeSet<_> = self.objects.values().flatten().map(name_of).collect();
@@ -296,7 +296,8 @@ impl Owners {
                 .map(|index| &self.syncs[*index])
                 .filter(|outer| outer.spec.site.entry_point != **entry_point)
                 .any(|outer| {
-                    // A subfolder of Argo CD's folder often holds Applications that are applied by hand.
+                    // For Argo CD, count only a file directly in the deployed folder. Its
+                    // subfolders often hold Applications that are applied by hand.
                     outer.spec.owner.controller == Controller::Flux
                         || (outer.folder == entry_point.parent()
                             && !graph.kustomizations.contains_key(entry_point))

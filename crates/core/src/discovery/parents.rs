@@ -1,7 +1,8 @@
 //! Records which owners are applied by other owners, their *parents*.
 //!
-//! An owner without a parent starts a site of its own, as if somebody applied it by hand. Only the
-//! other revision can show that a change has taken it out of a site, or has put it into one.
+//! An owner without a parent counts as a site of its own, as if somebody applied it by hand. One
+//! revision cannot tell such an owner from one that was removed from its site, or not yet added to
+//! it. That takes a comparison with the other revision of a change.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -30,7 +30,8 @@ impl IndexedTree<'_> {
             return;
         }
 
-        // The required remotes come first, so that a repository in both lists gets the full time.
+        // Prefetch the required remotes first. The source may give up on optional ones sooner, and
+        // a repository that is in both lists must get the full time.
         let likely_roots = self.find_likely_roots();
         let mut required = Vec::new();
         let mut optional = Vec::new();
@@ -52,7 +53,8 @@ impl IndexedTree<'_> {
             match has_remote_cluster(&references, source) {
                 Ok(false) => {}
                 Ok(true) => self.add_cluster_kustomization(references.file),
-                // The root had a cluster, so its failed build has to be reported.
+                // An incident shows that the root had a cluster. Assume that it still has one, so
+                // that its failed build is reported.
                 Err(_) if roots.iter().any(|root| self.usage().has_incident(root)) => {
                     self.add_cluster_kustomization(references.file);
                 }

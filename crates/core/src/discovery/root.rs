@@ -60,10 +60,10 @@ impl Owner {
     }
 }
 
-/// A change that the controller makes to the built objects.
+/// A setting of an owner whose effect on the applied objects no build shows.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Transform {
-    /// The owner's field that configures the change, such as `spec.patches[0]`.
+    /// The owner's field with the setting, such as `spec.ignoreDifferences[0]`.
     pub field: String,
     pub effect: TransformEffect,
 }
@@ -143,7 +143,8 @@ impl Root {
     #[doc(hidden)]
     #[must_use]
     pub fn with_only_owner(&self, owner: Option<&Owner>) -> Self {
-        // `..self.clone()` would copy all owners for each of them.
+        // List the fields instead of using `..self.clone()`. This is called once for each owner,
+        // and that would clone all owners every time.
         Self {
             path: self.path.clone(),
             kustomization: self.kustomization.clone(),

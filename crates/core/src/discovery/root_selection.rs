@@ -226,7 +226,7 @@ impl<'a> RootSelection<'a> {
                     }
                 }
             }
-            // Adding a member reports the cycle.
+            // Adding any kustomization of the cycle as a root makes discovery report the cycle.
             ManifestUse::Cycle(folder) => {
                 self.get_or_add_root(&folder);
             }
@@ -304,9 +304,9 @@ impl<'a> RootSelection<'a> {
 
     /// Falls back to the folders of `unreached_manifests` if no other roots were found.
     ///
-    /// A root without an owner does not count if leeward created its kustomization: it was such a
-    /// folder itself, and an incident there must not hide the others. Nor does a plain folder in
-    /// `deployedRoots`.
+    /// Two kinds of root do not prevent the fallback. One is a plain folder in `deployedRoots`. The
+    /// other is a root without an owner whose kustomization leeward created: it was a fallback
+    /// folder itself, and an incident there must not hide the other folders.
     fn add_unreached_folders(&mut self) -> anyhow::Result<()> {
         for root in self.roots.values() {
             let is_created_by_leeward = root.owner.is_none()

@@ -132,7 +132,8 @@ impl<'a> IndexedTree<'a> {
         for file in std::mem::take(&mut self.scan.clusters) {
             let path = &file.path;
             let usage = self.usage();
-            // The template of a chart counts as long as a release uses it.
+            // Keep the template of a chart even if it is partial or excluded, unless it is a
+            // fragment that does not parse. It counts as a cluster as long as a release uses it.
             let is_in_chart = helm::chart_of_template(&self.scan, path).is_some();
             let may_be_fragment = if is_in_chart {
                 file.error.is_some()

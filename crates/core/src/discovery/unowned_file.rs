@@ -1,4 +1,4 @@
-//! Decides what it means that no known owner builds a file.
+//! Decides whether a file that no known owner builds may be deployed anyway.
 //!
 //! Such a file is undeployed only if every owner could be followed. Otherwise it may be deployed, and
 //! must not be reported as having no effect.

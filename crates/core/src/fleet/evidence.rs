@@ -26,7 +26,8 @@ use crate::preview::is_different_owner;
 pub(super) struct ClusterFingerprint {
     root: Option<RepoPath>,
     pub(super) locations: BTreeSet<String>,
-    /// The backup settings, if only a live object can complete one of their locations.
+    /// The backup settings, if one of their locations is encrypted or has a variable or a
+    /// placeholder. Only a live object can show such a location.
     unresolved_spec: Option<BackupSpec>,
     pub(super) owners: Vec<Owner>,
     /// The `HelmRelease` or Application that installs the cluster.
@@ -142,11 +143,13 @@ impl<'a> IdentityEvidence<'a> {
             return Ownership::Refuted;
         }
 
-        // The owner of the root applies the installer, so only the installer has its labels.
+        // The owner of the root applies the installer, and Helm creates the cluster. So look for
+        // the owner's tracking labels on the installer, not on the cluster.
         match self.find_live(&installer.id) {
             Some(live) if !is_different_owner(&installer.value, live) => {
                 match self.ownership_of(live, &cluster.owners) {
-                    // The installer may be here and create another cluster with this name.
+                    // The live cluster does not name this installer. So the installer may exist
+                    // here, and yet create a different cluster with the same name.
                     Ownership::Confirmed
                         if tracked_installer(live_cluster, &installer.id).is_none() =>
                     {
@@ -155,7 +158,9 @@ impl<'a> IdentityEvidence<'a> {
                     ownership => ownership,
                 }
             }
-            // An installer that deploys to this site from another one may have a namesake here.
+            // The live object differs from the installer in Git, which rules out this cluster. The
+            // exception is an installer that deploys remotely: it runs on another site, so the
+            // object here may only share its name.
             Some(_) if !deploys_remotely(&installer.value) => Ownership::Refuted,
             Some(_) | None => Ownership::Unknown,
         }

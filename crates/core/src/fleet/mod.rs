@@ -173,8 +173,9 @@ impl Fleet {
             .collect()
     }
 
-    /// Returns the owner that a live object names, if Git has none that could tell `id` from clusters
-    /// with the same name.
+    /// Returns the owner that the live object names in its metadata, so that the caller can read
+    /// it. Returns `None` unless `id` may clash with another cluster and has no owner in Git that
+    /// could tell them apart.
     #[doc(hidden)]
     pub fn live_owner(&self, id: &ClusterId, live: &ClusterState) -> Option<ObjectId> {
         if !self.fingerprint(id)?.owners.is_empty() || !self.has_name_clash(id) {

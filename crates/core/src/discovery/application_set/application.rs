@@ -115,8 +115,9 @@ pub(super) fn generate(
     }
 }
 
-/// Describes an expression that is left in a field which says what is deployed where. In other
-/// fields, such as Helm values, it may be meant for another program.
+/// Returns a doubt if the name, the destination or a source of the Application still has a
+/// `{{...}}` expression. Other fields, such as Helm values, are not checked, because an expression
+/// there may be meant for another program.
 fn find_unset_parameter(application: &Value) -> Option<String> {
     let spec = &application["spec"];
     let mut fields = vec![&application["metadata"]["name"]];

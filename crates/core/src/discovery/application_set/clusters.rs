@@ -122,8 +122,8 @@ fn remove_repetitions(outputs: Vec<Output>) -> Vec<Output> {
     by_name.into_values().flatten().chain(unnamed).collect()
 }
 
-/// Stands for the clusters that Git does not declare. They have the labels that the selector asks
-/// for.
+/// Returns one open-ended output for all clusters that Git does not declare. Their only known
+/// parameters are the labels that the selector requires in `matchLabels`.
 fn describe_undeclared(selector: &Value) -> Output {
     let mut output = Output::open_ended(READS_LIVE_CLUSTER);
     if let Some(labels) = selector.get("matchLabels")

@@ -143,7 +143,8 @@ impl<'a> Evaluator<'a> {
         let mut renderer = Renderer::for_generator(first, self.syntax);
         let mut outputs = self.evaluate_nested(&renderer.render(generator), depth)?;
 
-        // An expression that was left is the cause of any doubt that the generator itself has.
+        // If the generator's settings have an unsupported expression, report that expression. Any
+        // other doubt about these outputs is only its consequence.
         if let Some(obstacle) = renderer.first_unsupported() {
             for output in &mut outputs {
                 output.doubt = Some(format!("its generator {obstacle}"));

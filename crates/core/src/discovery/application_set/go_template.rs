@@ -29,7 +29,8 @@ static TOKEN: LazyLock<Regex> = LazyLock::new(|| {
     Regex::new(&format!(r#"{STRING}|[(|]|\)?[^\s()|"`]+|\)"#)).expect("the pattern is constant")
 });
 
-/// Why an action was not evaluated. It reads as the predicate of a sentence.
+/// Why an action was not evaluated. Each message continues a subject that the caller supplies, as
+/// in "its template calls the function `lower`".
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub(super) enum Obstacle {
     #[error("calls the function `{0}`")]
@@ -45,7 +46,7 @@ pub(super) enum Obstacle {
 /// The parameters that a template can use.
 pub(super) struct Scope<'a> {
     pub(super) parameters: &'a Parameters,
-    /// Whether a parameter that is missing here is also missing in Argo CD.
+    /// Whether `parameters` has every parameter that Argo CD would have.
     pub(super) is_complete: bool,
     /// Whether a missing parameter prints `<no value>`.
     pub(super) prints_missing: bool,
@@ -134,7 +135,7 @@ fn unquote(token: &str) -> Option<String> {
     }
 }
 
-/// The way from the parameters to one value.
+/// The path to one value in the parameters, such as `.path.basename`.
 #[derive(Default)]
 struct Reference {
     /// The keys of mappings and the positions in lists.
@@ -146,7 +147,8 @@ struct Reference {
 impl Reference {
     /// Reads forms such as `.a.b`, `index .a "b" 0` and `(index .a 0).b`.
     fn from_tokens(tokens: &[&str]) -> Option<Self> {
-        // Only the first operand can be nested, so all openers come before the first field.
+        // Only the first operand of `index` can be a nested expression. So every `(` and `index`
+        // comes before the first field. `openers` is the stack of those that are still open.
         let start = tokens
             .iter()
             .position(|token| !matches!(*token, "(" | "index"))?;

@@ -1,7 +1,7 @@
 //! Replaces the predictions that Git does not settle with the Applications that a set has generated.
 //!
-//! A live Application shows what its set generates today. It also holds after a change only if the
-//! set and the outputs of its generators stay the same.
+//! A live Application shows what its set generates today. It is also a valid prediction for a
+//! changed revision, but only if the set and the outputs of its generators stay the same.
 
 use std::collections::BTreeSet;
 
@@ -72,8 +72,9 @@ impl UnsettledSet {
         self.id() == other.id() && compared.iter().all(is_equal) && has_all_outputs()
     }
 
-    /// Returns the Applications in the status of `live_set`. Returns none if its template names other
-    /// folders, because it is then another site's set of the same name, or has not been updated yet.
+    /// Returns the Applications in the status of `live_set`. Returns none if the template of
+    /// `live_set` has other source paths than the one in Git. The live set then belongs to another
+    /// site and only has the same name, or it has not been updated yet.
     pub fn list_applications(&self, live_set: &Value) -> Vec<ObjectId> {
         let template_paths = |set| source_paths(template_of(set));
         if template_paths(&self.set.value) != template_paths(live_set) {
@@ -160,7 +161,8 @@ impl LiveApplications {
         });
 
         predicted.extend(live.into_iter().map(|application| {
-            // Nothing shows which context leads to another cluster, so that stays in doubt.
+            // An Application that deploys to a remote Kubernetes cluster keeps the doubt, because
+            // nothing shows which kubeconfig context belongs to its destination.
             let destination = Application(&application.value).remote_destination();
             GeneratedApplication {
                 object: application.clone(),

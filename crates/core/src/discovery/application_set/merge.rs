@@ -119,7 +119,8 @@ fn assume_match(base: &Output, candidate: &Output, names: &[&str]) -> Output {
         }
     }
 
-    // Keys are unique, so a known key stands for one output at most.
+    // Merge keys are unique. So if all keys of the variant are known, it represents at most one
+    // output and is no longer open-ended.
     variant.is_open_ended = base.is_open_ended && !Key::new(&variant, names).is_known();
     variant
 }

@@ -2,7 +2,12 @@
 //!
 //! Each generator yields outputs, which are sets of parameters, and the template makes an
 //! Application from each output. The rules are those of Argo CD's controller with its default
-//! flags. An expression that Git does not settle stays as `{{...}}`, and its Application says why.
+//! flags.
+//!
+//! Git *settles* an Application if leeward can predict it exactly from the repository alone.
+//! Otherwise the Application has a *doubt*, which is a phrase that says why not, and each
+//! expression that cannot be evaluated stays as `{{...}}`. If even the number of Applications is
+//! unknown, one *open-ended* Application represents all of them.
 
 mod application;
 mod cluster_secret;
@@ -96,8 +101,9 @@ pub(super) fn expand(
     Ok(applications)
 }
 
-/// Returns the Applications that `set` generates, for a caller that does not know the addresses of
-/// the repository and counts the sites of a folder.
+/// Returns the Applications that `set` generates, without comparing repository URLs: Git generators
+/// are first assumed to read this repository. Unknown destinations are numbered, so that the caller
+/// can count the sites.
 pub(super) fn generate_applications(
     set: &Object,
     scan: &TreeScan<'_>,

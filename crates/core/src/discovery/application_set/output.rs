@@ -37,8 +37,8 @@ impl Output {
         }
     }
 
-    /// Stands for the outputs of a generator that is not valid. Argo CD then keeps the Applications
-    /// that it generated earlier, which Git does not show.
+    /// Returns the open-ended output for a generator that is not valid. Argo CD then keeps the
+    /// Applications that it generated earlier, which Git does not show.
     pub(super) fn rejected(problem: &str) -> Self {
         Self::open_ended(describe_rejection(problem))
     }

@@ -57,9 +57,11 @@ impl<'a> Renderer<'a> {
         go_template::render(text, &scope, &mut self.obstacles)
     }
 
-    /// Describes the first expression that was left, as a phrase that begins with `subject`.
+    /// Describes the first expression that could not be evaluated, as a phrase that begins with
+    /// `subject`.
     pub(super) fn doubt(&self, subject: &str) -> Option<String> {
-        // The output's own doubt explains why a parameter is missing from it.
+        // Do not report a missing parameter of an incomplete output. That output already has a
+        // doubt, which explains why the parameter is missing.
         let obstacle = if self.output.is_incomplete {
             self.first_unsupported()
         } else {

@@ -80,8 +80,9 @@ pub(super) fn read(
     Ok(settings)
 }
 
-/// Returns the source that deploys `root`. If the path is a symbolic link, only the sole source with
-/// a path can be identified.
+/// Returns the source that deploys `root`, with its field path. If only one source has a `path`, it
+/// is that source. Otherwise the `path` must equal `root`, so a source that reaches `root` through
+/// a symbolic link is not found.
 fn find_source<'a>(application: &'a Value, root: &RepoPath) -> Option<(String, &'a Value)> {
     let mut sources = argo_sources(&application["spec"]);
     sources.retain(|(_, source)| source["path"].is_string());

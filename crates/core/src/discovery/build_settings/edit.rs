@@ -114,7 +114,8 @@ fn field_mut<'a>(kustomization: &'a mut Map<String, Value>, name: &str) -> &'a m
     kustomization.entry(key).or_insert(Value::Null)
 }
 
-/// A field that is not a list stays as it is, so that the build reports it.
+/// Appends `entry` to the list in `field`, and creates the list if it is missing. A field that is
+/// not a list stays as it is, so that the build reports it.
 fn append(kustomization: &mut Map<String, Value>, field: &str, entry: Value) {
     match field_mut(kustomization, field) {
         Value::Array(entries) => entries.push(entry),

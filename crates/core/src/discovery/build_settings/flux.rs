@@ -79,7 +79,8 @@ fn read_entry(spec: &Value, name: &'static str, entry: &Value) -> Option<Edit> {
     }
 }
 
-/// A tag and a digest both select the version, so either replaces both.
+/// Converts an entry of `spec.images`. A tag and a digest both select the version, so setting
+/// either one replaces both in an existing entry.
 fn read_image(image: &Value) -> Edit {
     let is_set = |key: &str| non_empty(&image[key]).is_some();
     let mut keys = vec!["name"];
@@ -100,8 +101,8 @@ fn read_image(image: &Value) -> Edit {
     }
 }
 
-/// Returns the folder that `spec.path` stands for: `root`, or the folder without a kustomization
-/// around it.
+/// Returns the repository folder that `spec.path` refers to. That is `root` itself, or a parent of
+/// `root` that has no kustomization.
 fn find_folder(spec: &Value, root: &RepoPath) -> RepoPath {
     let Ok(path) = RepoPath::parse_deployed(spec["path"].as_str().unwrap_or_default()) else {
         return root.clone();

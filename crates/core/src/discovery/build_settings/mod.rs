@@ -72,7 +72,8 @@ impl BuildSettings {
     pub fn list_inputs(&self, files: &dyn Files) -> BTreeSet<RepoPath> {
         let mut inputs: BTreeSet<RepoPath> = self.override_files.iter().cloned().collect();
         for (_, component) in self.components() {
-            // The build reports a component that cannot be read. Any file in it may repair that.
+            // If the inputs of a component cannot be listed, use its whole folder as the input,
+            // because a change to any file in it may repair it. The build reports the error.
             let listed = list_local_inputs(files, &component);
             inputs.extend(listed.unwrap_or_else(|_| BTreeSet::from([component])));
         }
@@ -115,7 +116,8 @@ impl BuildSettings {
         let entries = Root::new(self.folder.clone(), None).to_resource_entries(resources);
         let mut fields = Map::from_iter([("resources".to_owned(), json!(entries))]);
         for setting in &self.settings {
-            // The object of a patch may be in a resource that this build leaves out.
+            // Give each patch an explicit target, so that the build does not fail if the patched
+            // object is in a resource that this build leaves out.
             for edit in setting.edit.with_explicit_targets() {
                 edit.apply(&mut fields);
             }

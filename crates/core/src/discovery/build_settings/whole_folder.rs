@@ -1,8 +1,9 @@
 //! Builds a part of a plain folder together with the rest, as Flux does.
 //!
 //! Each subfolder with a kustomization is a root of its own, but Flux has one build for the whole
-//! folder. So a new name reaches the references in other parts, and a component can patch any part.
-//! The objects of the other parts get a mark, by which the caller removes them after the build.
+//! folder. So renaming an object also updates the references to it in other parts, and a component
+//! can patch any part. The objects of the other parts get a marker field, by which the caller
+//! removes them after the build.
 
 use serde_json::{Map, Value, json};
 
@@ -18,7 +19,8 @@ use crate::model::path::RepoPath;
 
 /// The folder, which exists only in memory, that lists and marks the other parts.
 const OTHERS_FOLDER: &str = ".leeward-others";
-/// The mark is a field at the top level, because a patch may replace all annotations.
+/// The field that marks an object of another part. It is a top-level field instead of an
+/// annotation, because a patch may replace all annotations.
 const MARK: &str = "leewardOtherPart";
 /// The whole folder is built once for each part, so a folder with more subfolders than this has each
 /// of them built alone. References between them, such as the name of a generated `ConfigMap`, are then

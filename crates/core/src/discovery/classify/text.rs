@@ -70,6 +70,10 @@ fn is_schema(text: &str) -> bool {
         && (text.contains("openAPIV3Schema") || !CLUSTER_FIELD.is_match(text))
 }
 
+/// Returns whether one document defines a cluster, judging by the lines that name its kind.
+///
+/// A line counts if it sets `kind` near a field that only a whole cluster has. Otherwise it must be
+/// outside any reference, such as a health check, and the text must look like it builds an object.
 fn has_definition(text: &str, tool: &Tool) -> bool {
     if is_schema(text) {
         return false;

@@ -1,5 +1,8 @@
-//! Keeps the name that is derived from the path of a values file while an open incident or a key in
-//! `leeward.yaml` uses it. Under any other name, the incident could not be cleaned up.
+//! Finds the values files whose release must keep its *assumed name*.
+//!
+//! If Git does not name the release of a values file, leeward derives a name from the file's path.
+//! That name stays while an open incident or a key in `leeward.yaml` uses it, even if Git shows the
+//! real name. Under any other name, the incident could not be cleaned up.
 
 use std::collections::BTreeSet;
 

@@ -16,7 +16,8 @@ pub(super) fn describe_renaming(release: &helm::Release, values: &Value) -> Find
     Finding::warn(ids::HELM_RELEASE_ASSUMED, message).hint(hint)
 }
 
-/// Warns if the patch has to create the values, because it then tests that they are missing.
+/// Warns if the release has no inline values yet. leeward's patch then tests that they are missing
+/// before it creates them, so the build fails if somebody adds values later.
 pub(super) fn describe_missing_values(
     release: &helm::Release,
     document: &Object,

@@ -30,7 +30,8 @@ pub(super) fn add_releases(
     let mut seen_names = BTreeSet::new();
     let mut named_inputs = BTreeSet::new();
 
-    // The commands that say the most about a release come first, and stand for the others.
+    // Sort the commands with values files and a literal release name first. Later commands for the
+    // same release are then skipped as repetitions.
     let mut commands = Vec::from_iter(&tree.scan.scripts.helm_commands);
     commands.sort_by_key(|command| {
         (
@@ -70,7 +71,9 @@ pub(super) fn add_releases(
             continue;
         }
 
-        // A controller, helmfile or `leeward.yaml` says more about a file than a command does.
+        // Skip the command if a release from a controller, helmfile or `leeward.yaml` already reads
+        // one of its files, because those sources say more than a command does. If the command
+        // names a different release, its script is not accounted for.
         let name = &release.installation.name;
         let readers: Vec<_> = files
             .iter()
@@ -83,7 +86,8 @@ pub(super) fn add_releases(
             continue;
         }
 
-        // A release is often installed by one command and upgraded by another.
+        // A release is often installed by one command and upgraded by another. So skip a command
+        // without a release name if a named one has the same files and site.
         let inputs = (files, literal(command.site.as_deref()));
         if name.is_some() {
             named_inputs.insert(inputs.clone());
@@ -166,7 +170,8 @@ fn read_release(
 
     let is_local = charts.find(&release).is_some();
     let is_usable = if is_local {
-        // Otherwise the values files next to the chart say more about its releases.
+        // Use a command for a local chart only if its release name and all its values files are
+        // known. Otherwise the values files next to the chart say more about its releases.
         release.installation.name.is_some() && !command.values_files.contains(&None)
     } else {
         release

@@ -106,7 +106,8 @@ fn read_generated_releases(
 
     let mut releases = Vec::new();
     for application in applications {
-        // An expression that is left stands for any number of Applications.
+        // An Application that still has a `{{...}}` expression represents any number of
+        // Applications, so its release is read-only.
         let is_template = application.value["spec"].to_string().contains("{{");
 
         for mut release in argo::read_releases(scan, &application, file)? {
@@ -150,7 +151,8 @@ fn find_patchable_root(
     folders.find(|folder| input.resources.binary_search(folder).is_ok())
 }
 
-/// Records what the controller that applies the release's object does to it after the build.
+/// Records how the owner that deploys the release's object affects the release: through its
+/// variables, a name prefix or suffix, or a patch of the backup settings.
 fn apply_owner(release: &mut Release, sync_spec: &SyncSpec, input: &BuildInput) {
     let owner = &sync_spec.owner;
     let installation = &mut release.installation;
@@ -163,7 +165,9 @@ fn apply_owner(release: &mut Release, sync_spec: &SyncSpec, input: &BuildInput) 
         installation.is_read_only = true;
     }
 
-    // An overlay is proven in the owner's build, but an edit of a file of values is not.
+    // A release with a root gets an overlay, which leeward checks in a build that includes the
+    // owner's patches. An edit of a values file gets no such check, so look for a patch that would
+    // override it.
     if installation.root.is_some() {
         return;
     }
@@ -258,7 +262,8 @@ fn describe_build<'a>(
 ) -> ReleaseBuild<'a> {
     let mut files = input.files.clone();
     for folder in input.resources.iter().chain(&input.components) {
-        // A kustomization that cannot be read makes the rendering inexact, which is reported.
+        // Ignore the error of an unreadable kustomization here. It also makes the rendering
+        // inexact, and that is reported.
         files.extend(list_local_inputs(tree.scan.files, folder).unwrap_or_default());
     }
 

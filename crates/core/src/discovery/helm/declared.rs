@@ -58,7 +58,8 @@ pub(super) fn add_releases(
         }
     }
 
-    // An entry says that only its release has the backup settings of its file.
+    // An entry of `helmValues` says that the backup settings in its file belong only to its
+    // release. So drop each unnamed release that takes its backup settings from such a file.
     releases.retain(|release| {
         let has_settings = |layer: &&ValuesLayer| refers_to_storage(&layer.values);
         release.installation.name.is_some()
@@ -79,10 +80,12 @@ fn refers_to_storage(values: &Value) -> bool {
     }
 }
 
-/// Returns the release of a script or helmfile to which the file of `entry` only adds the backups.
+/// Returns the index of a release from a script or helmfile that `entry` extends: the release has
+/// the same name and no backup settings, and the file of `entry` adds them.
 ///
-/// Releases on two sites can have one name, so the entry has to inherit the other's files, or have
-/// nothing but backup settings.
+/// The name alone is not enough, because releases on two sites can share it. So the entry must also
+/// inherit all values files of that release. If it inherits none, its file must have nothing but
+/// backup settings.
 fn find_extended(
     tree: &HelmInputs<'_>,
     releases: &[Release],
@@ -145,7 +148,8 @@ fn replace_assumed(assumed: &mut Release, mut declared: Release, entry: &HelmVal
         assumed.name = declared.name;
         assumed.installation = declared.installation;
 
-        // A chart in the repository shows the key, and the version that belongs to it.
+        // Ignore the entry's `key` for a chart in the repository. That chart itself shows where the
+        // values of Percona's chart are, and which version it uses.
         if assumed.chart_folder().is_some() {
             assumed.installation.declared_key = None;
         }

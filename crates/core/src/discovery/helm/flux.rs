@@ -264,7 +264,8 @@ impl<'a> HelmReleaseReader<'a> {
 
         let layer = ValuesLayer::parse_string(file, &text);
         if layer.error.is_some() && known_file.is_none() {
-            // A file without a trace of backup settings is not indexed, but the error has to name it.
+            // The error has to name the broken file, but `files_by_text` lacks files that show no
+            // sign of backup settings. So compare the content with every input of the build.
             for input in &build.files {
                 let is_file = matches!(
                     self.scan.entries.get(input.as_str()),

@@ -28,7 +28,8 @@ pub(super) struct Installation {
     pub(super) root: Option<RepoPath>,
     /// The variables that Flux fills in after the build.
     pub(super) substitution: Option<Substitution>,
-    /// Whether no edit that leeward can make is known to reach only this release.
+    /// Whether leeward must not change the release, because it knows of no edit that would affect
+    /// this release and no other.
     pub(super) is_read_only: bool,
     /// Whether the build that contains `object` has failed.
     pub(super) is_unbuilt: bool,

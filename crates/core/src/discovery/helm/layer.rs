@@ -23,7 +23,8 @@ pub(super) struct ValuesLayer {
     pub(super) error: Option<UnreadableFile>,
     /// Where the layer can be edited, if it can.
     pub(super) slot: Option<Slot>,
-    /// Whether this is the `values.yaml` of the chart, which Helm merges after all other layers.
+    /// Whether this is the `values.yaml` of the chart. It has the lowest precedence: Helm first
+    /// merges all other layers, and then lays the result over this one.
     pub(super) is_chart_default: bool,
 }
 

@@ -83,8 +83,9 @@ pub(super) fn find_managed(
         }
     }
 
-    // Two objects in one root can send clusters with the same id to different sites. Only a root
-    // for each tells them apart.
+    // Two objects in one root can deploy clusters with the same id to different sites. Overlays in
+    // that root could not tell them apart, so edit their values files instead. Each of those files
+    // is a root of its own.
     let mut managed = Vec::new();
     for group in patchable.into_values() {
         let object = group[0].1.release.location.object.clone();
@@ -128,7 +129,8 @@ fn find_candidates<'a>(release: &'a Release, chart: Option<&LocalChart>) -> Vec<
 
     let is_understood =
         |chart: &ChartUse| find_obstacle(&values, &format!("{}/backup", chart.key)).is_none();
-    // The patch of a string replaces all of it, so two such patches would depend on each other.
+    // Skip a release with several clusters whose inline values are one string. A patch replaces the
+    // whole string, so the patches for two clusters would depend on each other.
     let has_text = (release.layers.iter())
         .any(|layer| matches!(layer.slot, Some(Slot::Object { is_text: true, .. })));
 
@@ -210,6 +212,8 @@ impl Candidate<'_> {
         })
     }
 
+    /// Finds the layer to edit in place. The search goes upward from the highest layer with backup
+    /// settings, and skips layers that cannot be edited or that another release reads too.
     fn editable_layer(
         &self,
         tree: &HelmInputs<'_>,
@@ -256,7 +260,8 @@ impl Candidate<'_> {
         let (index, pointer, is_text) = match slot {
             Slot::File { pointer, .. } => ((documents.len() == 1).then_some(0)?, pointer, false),
             Slot::Object { pointer, is_text } => {
-                // A patch that changes the values would also override an edit of the file.
+                // Require the values in the file to equal the built ones. If they differ, a patch
+                // changes them, and that patch would also override an edit of the file.
                 let object = self.release.installation.object.as_ref()?;
                 let index = documents.iter().position(|document| {
                     document["kind"] == object.id.kind.as_str()
@@ -325,8 +330,8 @@ impl Candidate<'_> {
         errors.rejected.insert(self.key.clone(), file);
     }
 
-    /// Returns `None` if the release would not give a valid cluster. That is an error if Git has all
-    /// of its values.
+    /// Returns `None` if the release would not give a valid cluster. If Git has all values of the
+    /// release, this also records the cause in `errors`.
     fn to_managed(&self, layer: WritableLayer, errors: &mut HelmErrors) -> Option<ManagedRelease> {
         let release = self.release;
         self.predict(layer).unwrap_or_else(|cause| {
@@ -398,7 +403,8 @@ impl Candidate<'_> {
             document = Object::new(document.value);
             deployed = release.substituted(substitution);
         }
-        // Flux's variables belong to the owner of a root, and a file has none.
+        // Do not manage a values file whose release uses Flux's variables. leeward takes variables
+        // from the owner of a root, and the root of a values file has no owner.
         if release.location.file.is_some() && substitution.is_some() {
             return Ok(None);
         }

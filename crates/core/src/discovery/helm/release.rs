@@ -192,7 +192,8 @@ impl Release {
 
         let keys = (pointers.iter()).filter_map(|pointer| pointer.strip_suffix(BACKUP_POINTER));
         keys.filter_map(|key| {
-            // In a chart that leeward cannot read, only this key shows a dependency.
+            // leeward cannot read this chart. So the only sign that it depends on Percona's chart
+            // is a key named `pxc-db` in its values.
             let is_dependency = key.rsplit('/').next() == Some(PXC_CHART);
             let is_values_file = self.chart.is_none()
                 && key.matches('/').count() <= 1
@@ -245,8 +246,8 @@ impl Release {
         }
     }
 
-    /// Returns the clusters that the release creates, except the `managed` ones. `local_chart` is its chart, if that is in
-    /// the repository.
+    /// Returns the clusters that the release creates, except the `managed` ones. `local_chart` is
+    /// its chart, if that is in the repository.
     pub(super) fn clusters(
         &self,
         local_chart: Option<&LocalChart>,
@@ -421,8 +422,12 @@ impl Release {
         errors.filter(|error| !error.is_missing || self.needs_all_files())
     }
 
-    /// A controller may find a file in the chart or in another repository, and a pipeline may
-    /// create one for passwords. But the backup settings of a helmfile have to be somewhere.
+    /// Returns whether a missing values file is an error.
+    ///
+    /// Usually it is not: a controller may find the file in the chart or in another repository, and
+    /// a pipeline may create one for passwords. It is an error if `leeward.yaml` declares the
+    /// release. It is also one if no controller installs the release, as with helmfile, and the
+    /// other files have no backup settings, because those settings have to be somewhere.
     fn needs_all_files(&self) -> bool {
         self.is_declared
             || (self.installation.installer.is_none()
@@ -471,8 +476,9 @@ fn find_origins_in_chart(chart: &LocalChart, values: &Value) -> OriginsByPointer
     origins
 }
 
-/// Returns why leeward cannot plan from the backup values at `pointer`, if it cannot. Other charts have
-/// the same name but other values, and a template is not the final text.
+/// Returns why leeward cannot plan from the backup values at `pointer`, if it cannot. Values
+/// without `storages` may be for another chart with the same name as Percona's. Values with a
+/// template expression are not final.
 pub(super) fn find_obstacle(values: &Value, pointer: &str) -> Option<String> {
     let backup = values.pointer(pointer).unwrap_or(&Value::Null);
     let path = json_pointer::keys(pointer).collect::<Vec<_>>().join(".");

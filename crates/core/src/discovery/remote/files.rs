@@ -26,7 +26,8 @@ pub struct RemoteFiles {
 }
 
 impl RemoteFiles {
-    /// Keeps the name of the file, because a generator uses it as a key.
+    /// Wraps one downloaded file. The file keeps its name, because a `ConfigMap` or Secret
+    /// generator uses that name as a key.
     pub fn from_file(address: &RemoteAddress, content: Vec<u8>) -> Self {
         let (folder, name) = address.location().rsplit_once('/').unwrap_or_default();
         let target = RepoPath::parse(name)

@@ -62,7 +62,8 @@ impl<'a> PathResolver<'a> {
             .collect()
     }
 
-    /// Make starts a new shell for each line.
+    /// Forgets the last `cd` at the end of a line of a Makefile, because Make starts a new shell
+    /// for each line.
     pub(super) fn end_line(&mut self) {
         if self.is_makefile {
             self.folder = Some(self.script.parent());
@@ -93,7 +94,8 @@ impl<'a> PathResolver<'a> {
         if !found.is_empty() {
             return found;
         }
-        // These exist in every folder, so they do not show where the script runs.
+        // `.` exists in every folder, so it does not show where the script runs. Assume the
+        // script's own folder.
         if matches!(word, "." | "./") {
             return BTreeSet::from([self.script.parent()]);
         }

@@ -294,8 +294,8 @@ impl CandidateObject<'_> {
                 .is_none_or(|(actual, wanted)| actual == wanted)
     }
 
-    /// Returns the controller object, if its patches or components may change this object after the
-    /// build.
+    /// Returns the owner that deploys this object, if one of the owner's patches or components may
+    /// change the object.
     pub(super) fn patching_owner(&self) -> Option<&Owner> {
         let owner = self.unit.owner.as_ref()?;
         let spec = &owner.manifest["spec"];
