@@ -113,7 +113,9 @@ impl<'a> OriginalStorage<'a> {
         counted
     }
 
-    /// A burst of runs, as after several merges, says no more about a storage than a single run.
+    /// Returns the earliest time at which another probe counts. Probes have to be spaced out,
+    /// because a burst of runs, as after several merges, says no more about a storage than a single
+    /// run.
     fn next_probe_at(&self, previous: Timestamp) -> Timestamp {
         previous
             .saturating_add(self.stable_period / 4)

@@ -51,7 +51,9 @@ pub(crate) fn needs_collector_restart(
             .filter_map(|backup| backup.meta.created_at)
             .max()
     };
-    // A rotation tests only one storage, so a failure on another one outlasts it.
+    // Assume that the key was already rotated if a test backup has succeeded since the last failed
+    // regular backup. Compare across all storages, because a rotation tests only one, and the
+    // newest Backup on another one can still be a failed one.
     let last_failure = newest(BackupState::Failed, false);
     let is_rotated = last_failure.is_some() && newest(BackupState::Succeeded, true) > last_failure;
 

@@ -83,7 +83,8 @@ impl MergedStage<'_> {
 
     fn start_first_backup(&self, check: &Check, now: Timestamp) -> StageStep {
         let step = lifecycle::next_step(self.state, Rollout::Merged(BackupEvidence::Unknown));
-        // Stage protect follows failed backups, so the cluster is short of one in any case. Paused
+        // Take a test backup instead of waiting for the schedule if the backup is urgent. Stage
+        // protect follows failed backups, so the cluster lacks a recent one in any case. Paused
         // binlogs resume only after a backup.
         let is_urgent = step == NextStep::TakeTestBackup
             || self.state.stage == Stage::Protect

@@ -44,15 +44,16 @@ impl BackupData {
         objects().unwrap_or(Self::Stays)
     }
 
-    /// Returns whether a script can reach a storage. A forward would show the name of a hidden Service.
+    /// Returns whether a script can reach a storage. It cannot if the storage is a Service whose
+    /// name is secret, because the `kubectl port-forward` command would show that name.
     pub(crate) fn is_reachable(storage: &Storage, namespace: &str) -> bool {
         let service = ServicePort::parse(&storage.endpoint(), Some(namespace));
         service.is_none() || !storage.resolved_endpoint().is_secret()
     }
 }
 
-/// Returns `None` unless the destination is one that the operator would choose. Any other could match
-/// more than this backup.
+/// Returns the S3 objects of a Backup, or `None` unless its destination is one that the operator
+/// would choose. Any other destination could match more than this backup.
 fn locate_objects(backup: &BackupObject, spec: &BackupSpec) -> Option<BackupData> {
     let (folder, name) = backup.destination.strip_prefix("s3://")?.rsplit_once('/')?;
     let recorded = backup.recorded_storage(spec);

@@ -8,8 +8,9 @@ use crate::suggestion::{Arguments, SuggestedCommand};
 
 const ENV_AUTH_FLAG: &str = "--s3-env-auth";
 
-/// Runs its arguments until the reader of the pipe signals the process id that it prints first. It
-/// always succeeds, because a shell with `pipefail` would take that signal for a failure.
+/// A shell script that prints its process id, and then runs its arguments until the reader of the
+/// pipe signals that process. It always succeeds, because a shell with `pipefail` would take that
+/// signal for a failure.
 const START_FORWARD: &str = r#"echo $$; "$@" & trap "kill $!" HUP INT TERM; wait; true"#;
 /// Precedes [`START_FORWARD`] if the host may be an ordinary DNS name. It prints an empty address only
 /// if the API server says that there is no such Service.
@@ -38,7 +39,8 @@ fn rclone_command(
 ) -> SuggestedCommand {
     let (url, _) = storage.url_and_bucket();
     let argument = |value: &str| storage.resolved(value).to_argument();
-    // A forward would name the Service.
+    // Use no port forward if the endpoint is secret, because the command would show the name of the
+    // Service.
     let service = ServicePort::parse(&storage.endpoint(), site.namespace)
         .filter(|_| !storage.resolved_endpoint().is_secret());
 
@@ -80,7 +82,8 @@ fn rclone_behind_forward(
         .flag("-n", &service.namespace)
         .append(&site.access_flags.or_any_context());
 
-    // No certificate names the local address. The API server has chosen the pod instead.
+    // Skip the certificate check, because no certificate names the local address. The API server
+    // has chosen the pod, which identifies the server instead.
     let local_flags = if storage.uses_plain_http() {
         r#"--s3-endpoint "http://$address""#
     } else {

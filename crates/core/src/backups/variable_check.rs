@@ -1,7 +1,8 @@
 //! Compares the shell variables of a deletion or a copy with the live objects before it starts.
 //!
-//! With a wrong folder, rclone would succeed without doing anything, or act on the objects of another
-//! site. A digest of the right value would let a reader guess it, so the API server decides.
+//! With a wrong folder, rclone would succeed without doing anything, or act on the objects of
+//! another site. The API server does the comparison, through `kubectl wait`. The script cannot hold
+//! a digest of the right value instead, because a reader could guess the value from it.
 
 use std::collections::BTreeSet;
 

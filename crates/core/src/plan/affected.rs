@@ -96,7 +96,8 @@ pub(super) fn find_affected(
     Ok(affected)
 }
 
-/// Refuses to guess which storages share a server. SOPS encrypts equal values differently.
+/// Refuses if SOPS has encrypted the type or endpoint of a storage in use. SOPS encrypts equal
+/// values differently, so Git does not show which storages share a server.
 fn refuse_encrypted_endpoint(backup: &BackupSpec) -> Result<(), Finding> {
     let is_encrypted = |storage: &&Storage| {
         let fields = [

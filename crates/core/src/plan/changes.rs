@@ -109,8 +109,8 @@ pub(super) fn diff_specs(
     diff(before, after, incident, None)
 }
 
-/// Like [`diff_specs`], for a `before` that can have an earlier stage of the incident. The next
-/// stage of a repair may remove the fields that this one added.
+/// Like [`diff_specs`], for a `before` that can have an earlier stage of the incident. A repair may
+/// remove the fields that its earlier stage added.
 pub(super) fn diff_on_merge(
     before: &BackupSpec,
     after: &BackupSpec,

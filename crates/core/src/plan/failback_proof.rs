@@ -56,7 +56,7 @@ pub(super) fn must_pause_pitr(merged: &Incident, subject: &PlanSubject) -> bool 
 
     // A buffer incident sends backups to a volume. When paused PITR resumes, the operator marks the
     // binlog gap on the newest backup, and fails every reconciliation if that backup is on a volume
-    // (docs/internals/operator.md 12.12).
+    // (docs/internals/operator.md 12.12). So keep PITR paused after a buffer.
     let is_paused = !subject.current.backup.pitr.enabled;
     let had_volumes = subject
         .other_incidents

@@ -58,9 +58,10 @@ pub(super) fn move_to_target(
         .filter(|schedule| affected.contains(&schedule.storage))
         .collect();
 
-    // Backups that start in the same second overwrite each other if they share a location
-    // (docs/internals/operator.md 12.2).
-    // An incremental backup would also take another storage's full backups as its base.
+    // Give the schedules separate storages if they could disturb each other. Backups that start in
+    // the same second overwrite each other if they share a location
+    // (docs/internals/operator.md 12.2). A backup of an unknown type may be incremental, and would
+    // take another storage's full backups as its base.
     let has_unknown_type = affected_schedules
         .iter()
         .any(|schedule| schedule.unknown_type().is_some());

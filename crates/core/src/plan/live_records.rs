@@ -69,7 +69,7 @@ impl LiveRecords {
                 .hint(format!("restore its value, or set it to `{CLOSED}`"))
             })?;
 
-            // A record lacks a host that comes from a Secret.
+            // A record does not store a host that comes from a Secret, so take it from the storage.
             if incident.affected.endpoint.contains(REDACTED)
                 && let Some(failed) = cluster.backup.storages.get(storage)
             {

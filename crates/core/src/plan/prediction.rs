@@ -37,7 +37,8 @@ impl ClusterPlan {
         };
         let mut paths = differences(&current.backup);
 
-        // A range may have installed any version in it. Operators differ by their minor version.
+        // If Git gives the chart version as a range, any version in it may be installed. Compare
+        // the minor versions, because the operator's behaviour depends on them.
         let minor = |text: &str| Version::parse(text).ok().map(|version| version.minor);
         if let Some(running) = minor(&live.cr_version)
             && current.cr_version.as_deref().and_then(minor) != Some(running)

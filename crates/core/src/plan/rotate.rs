@@ -46,7 +46,8 @@ pub(super) fn rotate_keys(
     }
 }
 
-/// The Helm chart deletes the Secret of a key that leaves the values, and old backups need that Secret.
+/// Refuses a rotation if a storage's key is written in the Helm values. The chart deletes the
+/// Secret of a key that is removed from the values, and old backups need that Secret.
 fn refuse_inline_keys(subject: &PlanSubject, affected: &AffectedSet) -> Result<(), Finding> {
     let source = &subject.without_overlay.backup_source;
     let Some(storage) = (affected.storages.iter()).find(|storage| source.has_inline_keys(storage))

@@ -33,8 +33,8 @@ fn used_names<'a>(backup: &'a BackupSpec, other_incidents: &'a [Incident]) -> Ve
         .collect()
 }
 
-/// Refuses a schedule that has never run because its name is too long. A shortened name would start
-/// it.
+/// Refuses a schedule that has never run because its name is too long. Moving the schedule would
+/// give it a shortened name, and so start it.
 pub(super) fn check_length(name: &str) -> Result<(), Finding> {
     if name.len() > SCHEDULE_NAME_MAX {
         let message = format!(

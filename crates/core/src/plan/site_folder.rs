@@ -24,7 +24,8 @@ pub(super) fn planned_folder(
 ) -> String {
     let folder = written_folder(cluster, affected);
 
-    // One unknown variable leaves a whole string as it is, and that can be all values of a release.
+    // Do not substitute if the old location still has these variables. One unknown variable leaves
+    // a whole string unsubstituted, and that string can hold all values of a Helm release.
     let is_left_as_written = old_storages(cluster, affected)
         .into_iter()
         .flat_map(variable_parts)
@@ -35,6 +36,7 @@ pub(super) fn planned_folder(
     }
 }
 
+/// Returns the site folder as it is written in Git, with its variables.
 fn written_folder(cluster: &Cluster, affected: &[String]) -> String {
     let written = cluster.backup_source.written_storages();
 
@@ -92,7 +94,7 @@ fn as_written<'a>(cluster: &'a Cluster, storage: &'a Storage) -> &'a Storage {
     written.storages.get(&storage.name).unwrap_or(storage)
 }
 
-/// Returns the folders and the host name of a location, as far as they have a variable.
+/// Returns those folders and the host name of a location that contain a variable.
 fn variable_parts(storage: &Storage) -> Vec<&str> {
     let (url, bucket) = storage.url_and_bucket();
     [
@@ -108,7 +110,8 @@ fn variable_parts(storage: &Storage) -> Vec<&str> {
     .collect()
 }
 
-/// Returns `None` if a variable may include the scheme or the port, which cannot name a folder.
+/// Returns the host name in `url`, or `None` if a variable may include the scheme or the port,
+/// which cannot be part of a folder name.
 fn host_name(url: &str) -> Option<&str> {
     let address = url
         .strip_prefix("https://")

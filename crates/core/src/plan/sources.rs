@@ -41,7 +41,8 @@ impl Plan {
                         assumptions
                             .extend(stated.insert(&finding.message).then(|| finding.clone()));
                     } else if is_first_stage {
-                        // Later, the hint's new name would separate the cluster from its record.
+                        // Show this finding only at stage protect. Its hint gives the cluster a new
+                        // name, which would later separate the cluster from its incident record.
                         planned.findings.insert(0, finding.clone());
                         planned.findings.sort_by_key(|finding| finding.level);
                     }

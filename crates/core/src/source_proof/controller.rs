@@ -115,7 +115,8 @@ impl AppliedPath<'_> {
 
         let address = compare_address(url, &repository.remotes);
         if address == AddressMatch::Different {
-            // The other repository may have this folder as a remote base.
+            // `leeward.yaml` declares this root as deployed, and the other repository may include
+            // the folder as a remote base. So this is only a doubt.
             if source.is_declared_root() {
                 return LiveEvidence::Doubtful(fact);
             }

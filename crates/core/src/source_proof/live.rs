@@ -15,8 +15,9 @@ pub(super) fn examine(source: &Source<'_>, live: FoundObjects<'_>) -> anyhow::Re
     }
 
     let evidence = examine_manifest(source, &live.state.value, live)?;
-    // A controller that applies the folder may only be behind. Without one, the settings are the
-    // only link between the source and the cluster.
+    // The live cluster may share no storage with the source. That is harmless if a controller
+    // deploys the folder, because it may not have synced yet, or if an incident explains it.
+    // Otherwise the cluster probably comes from other files.
     let is_unrelated = matches!(evidence, LiveEvidence::Fits(_))
         && source.owners().next().is_none()
         && !source.expects_drift

@@ -72,7 +72,8 @@ impl Source<'_> {
                 let hint = "deploy the cluster first, name the context that runs it, or correct its entry in leeward.yaml";
                 Provenance::Contradicted(self.refusal(&reason).hint(hint).into())
             }
-            // The proof may be out of date.
+            // The live objects cast doubt on the proof from Git or `leeward.yaml`, which may be out
+            // of date. So the source is only assumed.
             (Provenance::Proven { evidence, .. }, LiveEvidence::Doubtful(doubt)) => {
                 let message = format!("{evidence}, but {doubt}");
                 Provenance::Assumed(Assumption {
@@ -85,6 +86,8 @@ impl Source<'_> {
         })
     }
 
+    /// Uses the live `evidence` to prove or contradict an assumed source. If it does neither, the
+    /// assumption stays, with any remark about the evidence added to its message.
     fn settle(&self, mut assumption: Assumption, evidence: LiveEvidence) -> Provenance {
         let remark = match evidence {
             LiveEvidence::Confirms(evidence) => {

@@ -39,7 +39,8 @@ pub fn check_binlogs(
         Continuity::Gap { .. } | Continuity::Superseded { .. } => Check::failed(name, message),
         Continuity::Pending if now < upload_deadline => Check::waiting(name, message),
         Continuity::Pending => Check::cannot_tell(name, message),
-        // No step of an incident changes the cluster's version, so this must not block the next one.
+        // Report unusable binlogs as inconclusive, not as a failure. No stage of an incident
+        // changes the cluster's version, so they must not block the next stage.
         Continuity::Unusable { cause, .. } => {
             Check::cannot_tell(name, message).optional_hint(cause.required_upgrade())
         }

@@ -34,7 +34,8 @@ pub fn check_collector_settings(
         outdated.field.as_str(),
         outdated.value
     );
-    // If the cluster is in `error`, this adds a pause of point-in-time recovery.
+    // Suggest proposing the repair again. If the cluster is in `error`, the new proposal pauses
+    // point-in-time recovery, which removes the outdated collector.
     let propose_again = SuggestedCommand::leeward(Subcommand::Propose)
         .flag(Flag::INCIDENT, &incident.id)
         .flag(Flag::CLUSTER, incident.cluster.to_selector())

@@ -230,7 +230,8 @@ impl DesiredCluster {
 /// Returns whether the live value is that of Git, with values for the variables that Git leaves open.
 fn fills_variables(in_git: Option<&Value>, live: Option<&Value>) -> bool {
     match (in_git, live) {
-        // Two different secrets are equal once they are redacted.
+        // Equal strings do not count as a match. The preview has found a difference, so they can be
+        // two different secrets that were both redacted.
         (Some(Value::String(template)), Some(Value::String(text))) => {
             template != text && matches_template(template, text)
         }

@@ -260,7 +260,9 @@ pub(super) fn describe_condition(condition: &Condition<'_>) -> String {
     )
 }
 
-/// `flux resume` would leave the annotation of a direct failover, which stops all updates of the Kustomization.
+/// Returns the command that resumes a Kustomization. If it has the annotation of a direct failover,
+/// the command is a `kubectl patch`. `flux resume` would leave that annotation, which stops all
+/// updates of the Kustomization.
 fn resume_command(kustomization: &Value) -> Option<SuggestedCommand> {
     let name = text_at(kustomization, "/metadata/name");
     let namespace = text_at(kustomization, "/metadata/namespace");

@@ -82,8 +82,9 @@ pub fn location_mismatch(
     ))
 }
 
-/// Like [`location_mismatch`], for the destination in a saved verdict. That has the variables of Git in
-/// place of values from Secrets. One with `***` could be anywhere.
+/// Like [`location_mismatch`], for the destination in a saved verdict. There, a value from a Secret
+/// is replaced by its variable in Git. A destination that contains `***` is rejected, because it
+/// could be anywhere.
 pub(super) fn saved_location_mismatch(destination: &str, storage: &Storage) -> Option<String> {
     if destination.contains(REDACTED) {
         return Some(format!(

@@ -59,7 +59,8 @@ pub fn check_shared_location(
 /// The clusters that write to each storage.
 pub struct Writers<'a>(BTreeMap<StorageKey<'a>, Vec<&'a ClusterId>>);
 
-/// Is equal for the storages that one patch has added to clusters with the same root and name.
+/// Identifies a storage across clusters. The key is equal for the storages that one patch has added
+/// to clusters with the same root and name.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct StorageKey<'a> {
     root: &'a RepoPath,

@@ -138,8 +138,8 @@ pub fn explain_crash(
     }
 }
 
-/// A wrong access key, policy or name and a full quota persist. An unreachable server may come
-/// back.
+/// Returns whether a retry is certain to fail for the same cause. A wrong access key, policy or
+/// name and a full quota persist. An unreachable server may come back.
 fn persists_after_retry(cause: Cause) -> bool {
     match cause.remedy() {
         Remedy::Rotate | Remedy::FixPolicy | Remedy::FreeSpace => true,

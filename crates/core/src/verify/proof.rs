@@ -139,7 +139,8 @@ impl ProofCriteria<'_> {
             return Some(format!("used Secret `{used}`, not `{expected}`"));
         }
 
-        // The controller applies a repair some time after its merge.
+        // Check that the backup ran with the repaired settings. Its age does not show that, because
+        // the controller applies a repair some time after its merge.
         let recorded = backup.recorded_storage(self.spec);
         let missing = self.settings.iter().find(|setting| {
             setting.storages.contains(&backup.storage)

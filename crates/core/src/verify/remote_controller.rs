@@ -21,7 +21,8 @@ pub(super) fn remote_controller<'a>(
     match state {
         // The live cluster names an object that Git does not have, such as one of an `ApplicationSet`.
         ControllerState::Absent { name } if root.owner.is_none() => Some(name),
-        // This site may have a namesake, or grant no access to the controller's namespace.
+        // Git says that the controller runs elsewhere. This site may still have an unrelated object
+        // of the same name, or grant no access to the controller's namespace.
         ControllerState::Absent { name }
         | ControllerState::Mismatched { name, .. }
         | ControllerState::Unread { name, .. }

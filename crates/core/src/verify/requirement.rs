@@ -92,7 +92,8 @@ impl BackupRequirement<'_> {
             )));
         }
 
-        // Without a time, the backup may be as old as the change that it tests.
+        // If the verdict does not say when the backup ended, assume that it is as old as the change
+        // that it tests.
         let age_problem = self
             .find_age_problem(backup.completed_at().or(self.merged_at))
             .map(|reason| format!("is for Backup `{}`, which {reason}", backup.name));
@@ -170,7 +171,8 @@ impl BackupRequirement<'_> {
             settings: self.incident().settings_in_use(),
         };
 
-        // The planner keeps the binlogs where they are if the proof is on a volume.
+        // A failback also accepts a backup on a volume. The planner then keeps the binlogs where
+        // they are.
         let rejection_reason = |backup: &BackupObject| {
             let is_on_volume = self.stage == Stage::Failback && criteria.is_met_on_volume(backup);
             criteria.rejection_reason(backup).filter(|_| !is_on_volume)

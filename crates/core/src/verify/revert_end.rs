@@ -32,7 +32,8 @@ impl RemovedIncident<'_> {
     /// Returns whether a backup of the cluster shows that the storage has worked since.
     pub fn is_settled_by_backup(&self, backup: &BackupObject) -> bool {
         let incident = self.incident;
-        // No backup starts on any storage while the one for binlogs fails.
+        // If the incident moved only the binlogs, a backup on any storage counts, because no backup
+        // starts while the storage for binlogs fails.
         let moved_only_binlogs = incident.schedules.is_empty() && !incident.action.is_in_place();
 
         backup.state == BackupState::Succeeded

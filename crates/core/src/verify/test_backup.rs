@@ -273,8 +273,10 @@ impl TestBackup<'_> {
             .iter()
             .filter(|backup| backup.cluster == self.criteria.cluster);
 
-        // The last attempt may have needed more time, because a restore has brought more data or the
-        // storage is slower. On any other storage, a Job that hangs would hold up the schedules.
+        // Extend the deadline if the last Backup on this storage has failed. It may have needed
+        // more time, because a restore has brought more data or the storage is slower. Do that only
+        // on a storage that a schedule uses. On any other, a Job that hangs would hold up the
+        // schedules.
         let mut schedules = self.criteria.spec.schedules.iter();
         let is_scheduled = schedules.any(|schedule| schedule.storage == self.storage);
         let extended_deadline = own_backups

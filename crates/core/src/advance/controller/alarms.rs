@@ -40,8 +40,8 @@ impl Reconciler<'_> {
         }
     }
 
-    /// Reports a risk that rules out every test backup. After a failed restore, one would end the alarm
-    /// although nobody has looked at the data.
+    /// Reports a risk that rules out every test backup. After a failed restore, a successful test
+    /// backup would end the alarm although nobody has looked at the data.
     fn check_blocker(&self, risk: &Risk<'_>) -> Option<Progress> {
         let diagnose = self.cluster.commands.diagnose();
         let progress = Progress::new(Reason::Diagnosis, risk.to_string());
@@ -65,6 +65,8 @@ impl Reconciler<'_> {
         }
     }
 
+    /// Returns an alarm if `risk` needs a person before the deadline: backups are lost, or they
+    /// have stopped and neither a grace period nor a recovery applies.
     fn check_response(&self, risk: &Risk<'_>) -> Option<Progress> {
         let commands = self.cluster.commands;
         let is_due = match risk {
@@ -91,7 +93,8 @@ impl Reconciler<'_> {
             .then(|| Progress::new(Reason::Diagnosis, risk.to_string()).hint(commands.diagnose()))
     }
 
-    /// A failed request counts too, because it already fails the run.
+    /// Returns whether a backup, a rollout or a pull request may still get the backups running. A
+    /// failed request counts too, because it already fails the run and needs no further alarm.
     fn is_recovery_under_way(&self) -> bool {
         let is_response = |entry: &Entry| match entry.step.reason() {
             None | Some(Reason::Rollout | Reason::Retry | Reason::RequestFailed) => true,

@@ -93,8 +93,9 @@ fn proceed_together(stage: Stage, first: &Incident, second: &Incident) -> bool {
     first.id == second.id && (first.stage == second.stage || fail_back_together)
 }
 
-/// Adds the command that makes a failover permanent, which a buffer cannot become. It selects only the
-/// clusters that wait for the original storage, and the first of them gets it.
+/// Suggests the cleanup command, which makes a failover permanent. A buffer cannot become
+/// permanent, so it gets no such hint. The command selects only the clusters that wait for the
+/// original storage, and appears in the result of the first of them.
 pub(super) fn suggest_staying(clusters: &[&ObservedCluster<'_>], decisions: &mut [Decision]) {
     let mut waiting: BTreeMap<&str, Vec<(usize, usize)>> = BTreeMap::new();
     for (cluster, entry, open) in list_members(clusters, decisions) {

@@ -1,6 +1,7 @@
 //! Checks that each schedule has a recent backup at an address that responds.
 //!
-//! A Backup is where its status says. The storage that it names may have another address by now.
+//! The address of a Backup comes from its status, because the storage that the Backup names may
+//! have another address by now.
 
 use jiff::Timestamp;
 
@@ -57,13 +58,15 @@ impl<'a> Reconciler<'a> {
         ScheduleHistory::new(self.live.spec, self.live.backups, now)
     }
 
-    /// Returns `None` if no storage has the address of the Backup any more.
+    /// Returns the health of the storage that holds `backup`, or `None` if no storage has the
+    /// address of the Backup any more.
     fn health_at(&self, backup: &BackupObject) -> Option<Health> {
         let storage = backup.find_storage(self.live.spec)?;
         Some(self.trusted_health(&storage.name))
     }
 
-    /// A storage in use counts unless it fails, because that is a risk of its own. Any other has to have
+    /// Returns whether the storage that holds `backup` counts as reachable. A storage in use always
+    /// does, because its failure is reported as a separate risk. Any other storage has to have
     /// passed a probe, or be a volume.
     fn is_reachable(&self, backup: &BackupObject) -> bool {
         backup.find_storage(self.live.spec).is_some_and(|storage| {

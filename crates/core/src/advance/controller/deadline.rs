@@ -15,7 +15,8 @@ use crate::model::observed::{BackupObject, BackupState, RestoreObject, UNPROTECT
 use crate::suggestion::{Flag, Hint};
 
 impl Reconciler<'_> {
-    /// Adds to the verdict since when it has held and when the last backup ended, and records the former.
+    /// Adds two times to the verdict: since when the cluster has not been protected, and when its
+    /// last backup ended. Also lists the annotations that record the first time for later runs.
     pub(super) fn add_times_to_verdict(&mut self) {
         let is_protected = self.decision.protection.state == ProtectionState::Protected;
         let since = (!is_protected && !self.is_chosen()).then(|| self.find_beginning());
@@ -85,8 +86,8 @@ impl Reconciler<'_> {
         (is_paused || !self.risks.is_empty()) && self.risks.iter().all(is_chosen)
     }
 
-    /// Returns the earliest time that a record or an object shows. The time starts again after a pause and
-    /// after a restore.
+    /// Returns when the cluster lost its protection: the earliest time that an annotation or a live
+    /// object shows. The count starts again after a pause and after a restore.
     fn find_beginning(&self) -> Timestamp {
         let state = self.live.state;
         let recorded = self
@@ -101,7 +102,8 @@ impl Reconciler<'_> {
             // The time of a missed run proves nothing, because the schedule may be newer than that.
             _ => None,
         });
-        // Such a cluster may have had no Backup that could hold a record.
+        // A cluster that has a schedule but no successful backup may have had no Backup to hold a
+        // record. So count from its creation.
         let lacks_backup = self.newest_backup().is_none() && !self.live.spec.schedules.is_empty();
         let created_at = state.meta.created_at.filter(|_| lacks_backup);
 
@@ -119,7 +121,8 @@ impl Reconciler<'_> {
             .map_or(now, |time| time.min(now))
     }
 
-    /// Each new Backup gets the record too, because an older one may be deleted.
+    /// Returns the annotation that records `since` on the newest Backup, because an older Backup
+    /// may be deleted. If `since` is `None`, returns the updates that clear all such annotations.
     fn list_records(&self, since: Option<Timestamp>) -> Vec<ProbeRecord> {
         let Some(records) = self.live.records else {
             return Vec::new();
@@ -140,7 +143,8 @@ impl Reconciler<'_> {
         outdated.map(to_record).into_iter().collect()
     }
 
-    /// A cleanup does not count, because its merge protects nothing.
+    /// Returns whether `entry` opens a pull request or waits for its approval. A cleanup does not
+    /// count, because its merge protects nothing.
     fn awaits_approval(&self, entry: &Entry) -> bool {
         let proposes_cleanup =
             |open: &OpenIncident| open.open_pull_request(Stage::Cleanup).is_some();

@@ -182,7 +182,7 @@ pub enum Review {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NewBackup {
-    /// Two runs at once choose the same name.
+    /// The name is deterministic, so that two concurrent runs cannot create two Backups.
     pub name: String,
     pub storage: String,
     /// The value of the label for the incident.

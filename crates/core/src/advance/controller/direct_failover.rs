@@ -33,7 +33,8 @@ impl<'a> DirectFailover<'a> {
             .iter()
             .find(|schedule| !git.uses(&schedule.storage))?;
 
-        // The live cluster may also lag behind a revert or a failback.
+        // The live cluster may only lag behind a revert or a failback. So do not reuse the id of an
+        // incident that was already merged.
         let is_available = |id: &&str| {
             let mut incidents = cluster.incidents.iter();
             IncidentId::parse(id).is_ok()
@@ -89,8 +90,8 @@ impl Reconciler<'_> {
         }
     }
 
-    /// Returns the command that leaves `storage` in Git. The clusters on its server that have the same
-    /// direct failover share it.
+    /// Returns the command that proposes a failover away from `storage`. If the cluster has a
+    /// direct failover, the command selects every cluster on that server with the same one.
     pub(super) fn failover_command(&self, storage: &str) -> SuggestedCommand {
         let commands = self.cluster.commands;
         let Some(direct) = DirectFailover::detect(self.cluster) else {

@@ -39,6 +39,7 @@ impl Exposure<'_> {
 }
 
 impl<'a> Reconciler<'a> {
+    /// Returns the outage that affects a storage of this cluster and has the strongest evidence.
     /// The cluster's own diagnosis comes first, then that of another cluster, and then an incident.
     pub(super) fn find_exposure(&self) -> Option<Exposure<'a>> {
         let mut best: Option<Exposure<'a>> = None;
@@ -66,7 +67,8 @@ impl<'a> Reconciler<'a> {
         best
     }
 
-    /// Returns `None` if the outage of another cluster does not affect `storage`.
+    /// Returns how certain it is that the outage of another cluster affects `storage`, or `None` if
+    /// it does not.
     fn find_reach(&self, outage: &KnownOutage<'_>, storage: &Storage) -> Option<Reach> {
         let health = self.trusted_health(&storage.name);
         let (started_at, is_confirmed_by_probe, is_write_fault) = match outage.evidence {
@@ -125,7 +127,8 @@ impl<'a> Reconciler<'a> {
         match (&outage.evidence, health) {
             _ if !is_affected => None,
             (OutageEvidence::Diagnosis(..), _) if !is_reverted => Some(Reach::Certain),
-            // A storage to which only Git sends backups can have its grace period.
+            // Git sends backups to this storage, but the live cluster does not. So another
+            // cluster's incident is not enough to skip the storage's grace period.
             (OutageEvidence::Incident(_), _) if !self.live.spec.uses(&storage.name) => None,
             (_, Health::Fails(_)) => Some(Reach::Certain),
             _ => may_fail.then_some(Reach::Possible),

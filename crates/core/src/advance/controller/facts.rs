@@ -36,9 +36,11 @@ pub struct Request {
 pub enum Fact {
     /// The merged stage of the incident with this id.
     Verification(String),
-    /// `None` selects the storage that fails.
+    /// The diagnosis of the storage with this name. With `None`, the diagnosis finds the failing
+    /// storage itself.
     Diagnosis(Option<String>),
-    /// The newest successful Backup on a storage in use has this name.
+    /// The listing of the cluster's buckets. The value names the Backup to look for, which is the
+    /// newest successful one on a storage in use.
     StoredData(Option<String>),
     Restores,
     /// The Jobs of the Backups that are running.
@@ -59,7 +61,9 @@ pub enum Fact {
 }
 
 impl Fact {
-    /// One diagnosis can cover many clusters, and all targets are rehearsed and probed together.
+    /// Returns the order in which facts are read, lowest first. `decide` requests only the missing
+    /// facts of the lowest rank. One diagnosis can cover many clusters, and all targets are
+    /// rehearsed and probed together.
     pub(super) fn rank(&self) -> u8 {
         match self {
             Self::Verification(_) | Self::Restores => 0,
@@ -86,8 +90,9 @@ pub struct Facts {
     /// The URL in the Deployment of the binlog collector, if it has one. An `Err` explains why the
     /// Deployment could not be read.
     pub collector_endpoint: Option<Result<Option<String>, String>>,
-    /// The settings that Git had before the time that a rollout may take. If those are the present
-    /// ones, any others that it has had since. The inner `None` is for a cluster that it did not have.
+    /// The backup settings of the last commit that has had time to roll out. If those equal the
+    /// present settings, this holds any different ones that Git has had since. The inner `None`
+    /// means that Git did not have the cluster then.
     pub settled_spec: Option<Read<Option<BackupSpec>>>,
     /// The closed pull requests whose branch is gone, by the storage that they would have left.
     pub closed_rescues: BTreeMap<(String, Option<Timestamp>), Read<Vec<Rejection>>>,
@@ -99,7 +104,8 @@ pub struct Facts {
 }
 
 impl Facts {
-    /// Returns when the newest stage was merged. It has responded to all earlier failures.
+    /// Returns when the newest stage was merged. That stage counts as the response to all failures
+    /// before this time.
     pub fn merged_at(&self) -> Option<Timestamp> {
         let verifications = self.verifications.values().flatten();
         verifications.filter_map(|stage| stage.merged_at).max()
@@ -293,7 +299,8 @@ pub struct Rejection {
     pub proposed_at: Option<Timestamp>,
     /// It was reverted unless this is a closed pull request.
     pub pull_request: Option<PullRequestStatus>,
-    /// Whether leeward has closed it by itself. That only rules out its id.
+    /// Whether leeward has closed the pull request itself, as no longer needed. That does not block
+    /// a new proposal, which only needs another incident id.
     pub is_obsolete: bool,
 }
 

@@ -21,7 +21,9 @@ use crate::readiness::{Health, NextRun};
 use crate::suggestion::SuggestedCommand;
 
 impl<'a> Reconciler<'a> {
-    /// `has_drift` rules out a test backup, which would not try the settings in Git.
+    /// Returns the step that responds to a failure of the backups or binlogs, if one is needed.
+    /// `has_drift` says that the live settings differ from Git. That rules out a test backup, which
+    /// would not try the settings in Git.
     pub(super) fn respond_to_failure(
         &mut self,
         has_drift: bool,
@@ -167,7 +169,8 @@ impl<'a> Reconciler<'a> {
             return Ok(None);
         }
 
-        // The log of such a collector says nothing about the present settings.
+        // Check for a binlog collector with an outdated address first, because its log says nothing
+        // about the present settings.
         if self.is_settled()
             && let Some(progress) = self.check_collector_address()?
         {
@@ -269,7 +272,8 @@ impl<'a> Reconciler<'a> {
                 .flatten();
         }
         if !is_over && !may_pass {
-            // The new pod has a log, and a success ends the alarm.
+            // The cause is unknown, so retry the backup but still report the failure. The new pod
+            // leaves a log to diagnose, and a success ends the alarm.
             if diagnosed.cause == Cause::CannotTell
                 && let Some(failed) = self.find_backup_to_retry()
                 && failed.state == BackupState::Failed

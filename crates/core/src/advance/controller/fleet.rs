@@ -34,12 +34,15 @@ impl Route {
     }
 }
 
-/// The clusters whose probes of one server have failed for one cause.
+/// A failed probe that test backups have to confirm or refute, because the fault may affect only
+/// the machine that leeward runs on. The clusters of a site share one `Doubt` for each server and
+/// cause.
 #[derive(Default)]
 pub(super) struct Doubt<'a> {
-    /// The test backups that were taken to settle it.
+    /// The test backups that were taken to confirm or refute the probe.
     pub(super) tests: Vec<&'a BackupObject>,
-    /// The first cluster that can take one, and has no failed backup there.
+    /// The position of the first cluster that can take a test backup, and has no failed backup on
+    /// that server.
     pub(super) tester: Option<usize>,
     /// Whether the probe of a tested storage finds the fault on the server, and not on the way there.
     pub(super) is_conclusive: bool,
@@ -200,7 +203,8 @@ impl<'a> Fleet<'a> {
             doubt.has_failed_backup |= has_failed_backup;
             doubt.has_backup |= there.clone().next().is_some();
 
-            // A storage that an incident has left can keep the record of its last outage.
+            // Ignore records from before the newest merge. A storage that an incident has left can
+            // still have the record of its last outage.
             let merged_at = cluster.facts.merged_at().filter(|time| *time <= now);
             let recorded = there
                 .filter_map(find_lasting_failure)

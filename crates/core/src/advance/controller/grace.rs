@@ -18,7 +18,8 @@ const MAX_RESTORE_TIME: SignedDuration = SignedDuration::from_hours(24);
 const MAX_RESTART_DELAY: SignedDuration = SignedDuration::from_mins(5);
 
 impl Reconciler<'_> {
-    /// Returns `None` once `limit` has passed, or if the beginning is unknown.
+    /// Returns a grace period that lasts for `limit` from `since`. Returns `None` once that time
+    /// has passed, or if `since` is unknown.
     pub(super) fn grace_period(
         &self,
         reason: Reason,
@@ -168,7 +169,8 @@ impl Reconciler<'_> {
                 }) if is_merged => message,
                 _ => continue,
             };
-            // The reason `Rollout` would stand for a merge that is being applied.
+            // Always report `TemporaryFault`, even if the grace period has the reason `Rollout`.
+            // For a merged stage, `Rollout` would mean that the merge is still being applied.
             entry.step = Step::Report(Progress {
                 reason: Reason::TemporaryFault,
                 ..grace.to_progress(message)

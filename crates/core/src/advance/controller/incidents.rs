@@ -318,8 +318,9 @@ impl<'a> Reconciler<'a> {
         Some((&open.incident, open.pull_request()?))
     }
 
-    /// The failure that a merged change fixes is still visible while it is being applied. A storage that
-    /// has gone down since is another matter, and so is a lasting error that has begun since.
+    /// Returns whether a merged change is still being applied, so that the failure which it fixes
+    /// is expected to be visible. Returns false if a storage that the live cluster uses is down, or
+    /// if the cluster has entered the state `error` since the merge and has no grace period left.
     pub(super) fn is_rolling_out(&self) -> bool {
         let is_down = |storage: &Storage| {
             let health = self.trusted_health(&storage.name);
@@ -381,14 +382,16 @@ impl<'a> Reconciler<'a> {
         position.unwrap_or_default()
     }
 
-    /// Puts `step` before everything that the incidents would do.
+    /// Makes `step` the step of the main entry, and postpones the test backups and proposals of the
+    /// incidents. Does nothing if `step` conflicts with an unmerged failover or buffer.
     pub(super) fn replace_step(&mut self, step: Step) {
         let main = self.main_entry();
         let entries = &self.decision.entries;
         let is_held = |entry: &Entry| self.proposed_action(entry).is_some_and(Action::is_outage);
 
-        // The target of the open pull request has failed. A person has to close it first, because no
-        // cluster may be in two.
+        // An unmerged failover or buffer gets here only if its target has failed or it is outdated.
+        // A person has to close its pull request first, because no cluster may be in two pull
+        // requests.
         let needs_new_incident = matches!(step, Step::OpenIncident(_));
         if is_held(&entries[main]) || (needs_new_incident && entries.iter().any(is_held)) {
             return;

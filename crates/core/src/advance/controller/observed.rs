@@ -298,8 +298,9 @@ pub struct OpenIncident {
 }
 
 impl OpenIncident {
-    /// The failback of several outages in a row is proposed under the id of an earlier one. This gives it
-    /// to the incident in effect too. `incidents` must belong to one cluster.
+    /// Copies the failback proposal of an earlier incident to the incident in effect. That is
+    /// needed because the failback of several outages in a row is proposed under the id of an
+    /// earlier one. `incidents` must belong to one cluster.
     pub fn share_failback_proposals(incidents: &mut [Self]) {
         let failback = incidents
             .iter()
@@ -410,6 +411,7 @@ impl OpenIncident {
     }
 }
 
+/// Returns whether only a write can show that the fault behind `incident` is over.
 pub(super) fn needs_write_probe(incident: &Incident) -> bool {
     // A timeout leads to a failover only if uploads hang.
     let timeout = incident.action.is_outage().then_some(Cause::ClientTimeout);

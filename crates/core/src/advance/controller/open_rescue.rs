@@ -24,7 +24,8 @@ impl<'a> Reconciler<'a> {
         let problem = if is_outage_over {
             match self.find_urgent_step()? {
                 Some(Step::Report(progress)) => Some(progress),
-                // No cluster may be in two pull requests.
+                // Discard a step that would change something, because no cluster may be in two pull
+                // requests.
                 Some(_) => self.find_other_failure(rescue),
                 None => self.confirm_recovery(rescue),
             }
@@ -100,7 +101,8 @@ impl<'a> Reconciler<'a> {
     pub(super) fn find_recovery(&self, rescue: &Incident) -> Option<(Review, String)> {
         let affected = &rescue.affected.storages;
         let storages = &self.cluster.declared.storages;
-        // A buffer is left although it works.
+        // A failover away from a buffer is not caused by a fault, so a working volume is no
+        // evidence against it.
         let is_volume = |name: &String| storages.get(name).is_some_and(Storage::is_volume);
         let health = self.original_health(rescue);
         if affected.iter().any(is_volume) || matches!(health, Health::Fails(_)) {
@@ -136,8 +138,9 @@ impl<'a> Reconciler<'a> {
             )
     }
 
-    /// Without a diagnosis, a person may have proposed to leave a storage that works. A cluster that has
-    /// joined an outage later relies on the diagnosis of another.
+    /// Returns whether a diagnosis supports `rescue`. Without one, a person may have proposed to
+    /// leave a storage that works. A cluster that has joined an outage later relies on the
+    /// diagnosis of another cluster on the same server.
     fn is_diagnosed(&self, rescue: &Incident) -> bool {
         let has_cause = |incident: &Incident| !incident.cause.name.is_empty();
         let server = self.cluster.server_at(&rescue.affected.endpoint);

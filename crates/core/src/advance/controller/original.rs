@@ -43,7 +43,8 @@ impl Original<'_> {
         }
     }
 
-    /// Returns the Backups there that have ended or are stuck since the incident, newest first.
+    /// Returns the Backups on the original storage that were created after the incident and have
+    /// ended or are stuck, newest first.
     pub(super) fn outcomes(&self, now: Timestamp) -> Vec<&BackupObject> {
         let backups = self.storage().new_backups();
         let mut outcomes: Vec<&BackupObject> = backups
@@ -93,9 +94,10 @@ impl<'a> Reconciler<'a> {
         }
     }
 
-    /// Returns the worst result among the storages that an incident leaves.
+    /// Returns the worst probe result among the storages that an incident leaves.
     pub(super) fn original_health(&self, incident: &Incident) -> Health {
-        // One that nothing uses is not probed before the merge.
+        // Skip storages without a result. A storage that nothing uses is not probed before the
+        // merge.
         let names = incident.affected.storages.iter();
         let results = names.filter(|name| self.cluster.health.contains_key(*name));
         let worst =
@@ -140,7 +142,8 @@ impl<'a> Reconciler<'a> {
         }
     }
 
-    /// Keeps the records up to date while no failback can follow, so that it cannot overlook a failure.
+    /// Records the probes of the original storages even while no failback is possible yet, so that
+    /// a later failback cannot overlook a failure.
     pub(super) fn record_original_probes(
         &mut self,
         open: &'a OpenIncident,

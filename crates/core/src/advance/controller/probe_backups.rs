@@ -1,8 +1,9 @@
 //! Starts the test backups that belong to no stage, and reads what earlier ones have shown.
 //!
-//! If only leeward's probe of a server fails, a Backup records since when. Once that has lasted, a
-//! *probe backup* lets the pods settle it. The successful ones are the record that this machine cannot
-//! judge the server, until a probe passes.
+//! If only leeward's probe of a server fails, an annotation on a Backup records when that began. If
+//! the failure lasts, leeward starts a *probe backup*, which shows whether the cluster's pods can
+//! use the server. Successful probe backups are the record that probes from this machine cannot
+//! judge the server. That record holds until a probe passes.
 
 use jiff::{SignedDuration, Timestamp};
 
@@ -142,7 +143,8 @@ impl<'a> Reconciler<'a> {
         doubt.is_some_and(|doubt| doubt.awaits_test(self.run.now))
     }
 
-    /// Without a Backup that can record the beginning, a failure gets no grace period.
+    /// Returns the grace period of a storage whose probe fails. There is none if no Backup exists
+    /// that can record when the failure began.
     pub(super) fn find_storage_grace(&self, storage: &Storage) -> Option<GracePeriod> {
         let doubt = self.open_doubt(storage)?;
         let since = doubt
@@ -151,8 +153,9 @@ impl<'a> Reconciler<'a> {
         self.storage_grace_period(&storage.name, since)
     }
 
-    /// Records the beginning of each failure. A passed probe clears that record, and ends the effect of
-    /// a probe backup.
+    /// Records on a Backup when the probe of each storage began to fail. A passed probe clears that
+    /// record. It also marks the probe backups there, so that they do not refute a later failed
+    /// probe.
     pub(super) fn record_probes(&mut self) {
         let now = self.run.now;
         let mut records = Vec::new();
@@ -171,7 +174,8 @@ impl<'a> Reconciler<'a> {
         let left_at = stages.filter_map(|stage| stage.left_at).min();
         let backups = self.live.backups.iter();
         for backup in backups.filter(|backup| self.cluster.health(&backup.storage).has_passed()) {
-            // The wait for a failback needs the failures since the backups have left.
+            // Clear the record, unless the storage is unused and has failed since the backups left
+            // it. The wait for a failback needs those failures.
             if let Some(failed_at) = backup.storage_failed_at
                 && (self.cluster.declared.uses(&backup.storage) || Some(failed_at) < left_at)
             {
@@ -254,7 +258,9 @@ impl<'a> Reconciler<'a> {
         storage: &str,
         problem: &str,
     ) -> Progress {
-        // A fault that spoils every test backup must not cause one after another.
+        // If backups are lost or unreadable, or the binlogs have a gap, a successful test backup
+        // does not reset the count of attempts. Otherwise a fault that spoils every test backup
+        // would cause one after another.
         let is_spoiled = self.risks.iter().any(|risk| {
             matches!(
                 risk,
@@ -280,7 +286,8 @@ impl<'a> Reconciler<'a> {
         }
     }
 
-    /// Two full backups at once would double the load on the database.
+    /// Returns a result that waits for the Backup in progress, if there is one. Two full backups at
+    /// once would double the load on the database.
     pub(super) fn await_running_backup(&self, problem: &str) -> Option<Progress> {
         let mut backups = self.live.backups.iter();
         let running = backups.find(|backup| self.clock.is_in_progress(backup))?;
@@ -299,7 +306,8 @@ impl<'a> Reconciler<'a> {
             return progress;
         }
 
-        // The clusters of a namespace share its names.
+        // Include a digest of the cluster's id, because the Backups of all clusters in a namespace
+        // need distinct names.
         let prefix = format!("leeward-{purpose}-{}", self.digest(&[]));
         let backups = self.live.backups;
         let name = (1..=backups.len() + 1)

@@ -1,5 +1,5 @@
-//! Checks the conditions of a protected cluster that leave no failed object behind, and names those
-//! that could not be checked.
+//! Looks for problems that leave no failed object behind, such as drift from Git or a backup that
+//! is gone from its bucket. Also names what could not be checked.
 
 use super::reconciler::{Interrupt, Reconciler};
 use super::risk::Risk;
@@ -87,7 +87,8 @@ impl<'a> Reconciler<'a> {
         full_backup_command(&meta.namespace, &meta.name, Some(storage), &site)
     }
 
-    /// Returns the result of a cluster that shows no failure, unless its incidents may continue.
+    /// Checks a cluster that shows no failure. Returns the result that replaces its step, or `None`
+    /// if its incidents may continue.
     pub(super) fn check_protection(&mut self) -> Result<Option<Progress>, Interrupt> {
         let main = &self.decision.entries[self.main_entry()].step;
         let state = main.reason().map(Reason::state);
@@ -103,7 +104,7 @@ impl<'a> Reconciler<'a> {
             self.name_unchecked(Level::Note, "the backups", "the cluster is paused");
             return Ok(None);
         }
-        // An incident is responding to these.
+        // The steps of an incident already respond to a failed backup or a shared fault.
         if self.has_failed_backup() || self.find_shared_fault().is_some() {
             return Ok(None);
         }
@@ -203,7 +204,8 @@ impl<'a> Reconciler<'a> {
                 let history = self.schedule_history(self.before_failover_delay());
                 history.find_missed_run().map(|_| "first")
             }
-            // A server that is busy or restarts may return it again soon.
+            // Wait for the failover delay before a new backup, because a server that is busy or
+            // restarts may soon serve the old one again.
             Risk::BackupUnreadable(..) if may_start => {
                 let since = self.decision.protection.since?;
                 (since <= self.before_failover_delay()).then_some("retry")
@@ -249,8 +251,9 @@ impl<'a> Reconciler<'a> {
         })
     }
 
-    /// Looks for the newest backup once the cluster has the merged settings, because the rest of the
-    /// rollout cannot bring it back.
+    /// Checks during a rollout that the newest backup is still in its bucket. The check starts once
+    /// the cluster has the merged settings, because the rest of the rollout cannot bring a lost
+    /// backup back.
     pub(super) fn check_during_rollout(&mut self) -> Result<Option<Progress>, Interrupt> {
         let is_applied = describe_difference(self.live.spec, self.cluster.declared).is_none();
         if !is_applied || self.newest_readable_backup().is_none() {

@@ -24,7 +24,8 @@ pub struct PullRequests {
 
 /// The clusters with the same failure and the same plan.
 pub struct RescueGroup {
-    /// That of the first member, with the earlier ids of all and the diagnosis of any.
+    /// The incident of the first member, with the `earlier_ids` of all members and the first
+    /// diagnosis that any of them has.
     pub incident: NewIncident,
     pub members: Vec<usize>,
     /// The other members of the open pull request that the group joins. They stay on its branch.
@@ -150,7 +151,8 @@ impl Grouping<'_> {
             }
         }
 
-        // The commands for the clusters that are left out depend on the ids that the others get.
+        // Assign ids to the blocked groups last, because their suggested commands depend on the ids
+        // that the other groups get.
         groups.sort_by_key(|group| matches!(group.incident.plan, IncidentPlan::Blocked(_)));
         for index in 0..groups.len() {
             (groups[index].id, groups[index].joined) = self.assign(&groups, index);
@@ -179,7 +181,8 @@ impl Grouping<'_> {
                 },
             ) => a == b && target_a == target_b,
             (IncidentPlan::Blocked(a), IncidentPlan::Blocked(b)) => a == b,
-            // A new key finds its clusters by their Secrets.
+            // Other plans are never grouped. For a new key, the Secrets decide which clusters are
+            // included.
             _ => false,
         };
         has_same_plan && first.server == second.server && first.replaces == second.replaces
@@ -249,8 +252,9 @@ impl Grouping<'_> {
         ))
     }
 
-    /// The default is wrong if the clusters of one server have different targets, or if that
-    /// incident's branch has a cluster that cannot be planned now.
+    /// Chooses the incident id for a failover or buffer. `IncidentChoice::Default` would continue
+    /// the newest incident on the server. That is wrong if the clusters of the server have
+    /// different targets, or if that incident's branch has a cluster that cannot be planned now.
     fn choose_move_id(
         &self,
         group: &RescueGroup,
@@ -312,8 +316,9 @@ impl Grouping<'_> {
         }
     }
 
-    /// The default could continue a rotation that delivers its key to other clusters, including one
-    /// that an earlier group of this run opens.
+    /// Chooses the incident id for a repair or rotation. A rotation avoids
+    /// `IncidentChoice::Default` if that could continue a rotation that delivers its key to other
+    /// clusters, including one that an earlier group of this run opens.
     fn choose_in_place_id(
         &self,
         group: &RescueGroup,
@@ -368,8 +373,9 @@ impl Grouping<'_> {
         groups
     }
 
-    /// A cleanup edits the kustomization of its root, and a failback removes the later incidents of its
-    /// cluster.
+    /// Returns the members whose pull requests could conflict with `stage` of `incident`. A cleanup
+    /// edits the kustomization of its root, so it conflicts with the other incidents of that root.
+    /// A failback conflicts with those of its cluster, because it removes the later ones.
     fn list_conflicts(&self, incident: &str, stage: Stage, members: &[usize]) -> Vec<usize> {
         let ids: BTreeSet<_> = members
             .iter()

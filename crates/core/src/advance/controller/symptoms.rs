@@ -105,7 +105,8 @@ impl<'a> Reconciler<'a> {
             return Ok(Some(Symptom::SharedFault(storage)));
         }
 
-        // The backup that follows a restore also ends both kinds of silence.
+        // After a restore, do not diagnose a missed run or missing binlogs. The backup that follows
+        // the restore ends both symptoms.
         if self.find_grace().is_some() || self.find_unprotected_restore().is_some() {
             return Ok(None);
         }

@@ -59,7 +59,7 @@ impl<'a> Reconciler<'a> {
         Ok(())
     }
 
-    /// Lists causes before their effects.
+    /// Returns the reasons why the cluster is not protected, with causes before their effects.
     fn list_risks(&self) -> Result<Vec<Risk<'a>>, Fact> {
         let failed_restore =
             RestoreObject::find_interrupted(self.restores(), self.live.state, self.live.backups);
@@ -202,7 +202,8 @@ impl<'a> Reconciler<'a> {
         let spec = self.live.intended.unwrap_or(self.live.spec);
         let probed = spec.storages.get(&backup.storage)?;
         let recorded = backup.recorded_storage(spec);
-        // A wrong name in Git loses nothing.
+        // The backup is lost only if the missing bucket is the one that it was written to. A wrong
+        // bucket name in Git loses nothing.
         let is_same_bucket = recorded.url_and_bucket() == probed.url_and_bucket();
         (is_same_bucket
             && self.trusted_health(&backup.storage) == Health::Fails(Cause::BucketMissing))

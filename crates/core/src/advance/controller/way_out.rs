@@ -35,12 +35,14 @@ pub(super) struct FailedStorage<'a> {
     pub(super) storage: &'a Storage,
     pub(super) action: Action,
     pub(super) diagnosis: Option<DiagnosisRef>,
-    /// That of the diagnosed cluster. Proposals from before this time were about another outage.
+    /// The time of the diagnosed cluster's last good backup. Proposals from before this time were
+    /// about another outage.
     pub(super) last_good_backup: Option<Timestamp>,
 }
 
 impl<'a> Reconciler<'a> {
-    /// Returns `None` if the step of an incident is still the best one.
+    /// Returns the step that moves the backups off a failed storage: an early failback, or a new
+    /// incident. Returns `None` if the current step of an existing incident is still the best one.
     pub(super) fn find_way_out(
         &mut self,
         failed: &FailedStorage<'_>,
@@ -68,7 +70,8 @@ impl<'a> Reconciler<'a> {
                 }
             }
 
-            // Only another test backup can show that such a target has recovered.
+            // There is nowhere else to go. If the target's probe does not fail, let the stage
+            // continue its test backups, because only they can show that the target has recovered.
             let health = self.trusted_health(&storage.name);
             if !self.is_settled() && !matches!(health, Health::Fails(_)) {
                 return Ok(None);
@@ -144,7 +147,8 @@ impl<'a> Reconciler<'a> {
             Err(progress) if progress.reason == Reason::Retry => {
                 self.await_running_backup(&problem)
             }
-            // Further attempts are too unlikely to succeed to end the alarm.
+            // The usual attempts are used up. Keep trying at long intervals, but return `None` so
+            // that the alarm stays: these attempts are unlikely to succeed.
             Err(_) => {
                 let last_attempt = outcomes.first().and_then(|backup| backup.ended_at());
                 if last_attempt
@@ -158,7 +162,8 @@ impl<'a> Reconciler<'a> {
         progress.map(Step::Report)
     }
 
-    /// `current` is the incident whose target has failed.
+    /// Plans the incident that moves the backups from the failed storage to a target. `current` is
+    /// the earlier incident, if the failed storage is its target.
     fn plan_move(
         &self,
         failed: &FailedStorage<'_>,
@@ -168,7 +173,8 @@ impl<'a> Reconciler<'a> {
         let server = self.cluster.server_of(failed.storage);
         let since = self.last_success_on(&server).max(failed.last_good_backup);
         let (rejection, mut earlier_ids) = self.find_rejection(&storage, &server, since)?;
-        // The incidents of a chain are ordered by the times at which they were opened.
+        // Do not reuse the id of `current`. The incidents of a chain are ordered by the times at
+        // which they were opened.
         earlier_ids.extend(current.map(|open| open.incident.id.clone()));
 
         let find_target = || {
@@ -210,7 +216,8 @@ impl<'a> Reconciler<'a> {
         })
     }
 
-    /// With `buffer`, only a target that is better than that one counts.
+    /// Chooses one of `targets`. If `buffer` names the buffer in use, only a target that is better
+    /// than that buffer counts.
     fn choose(
         &self,
         targets: &Targets,

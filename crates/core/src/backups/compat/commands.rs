@@ -89,7 +89,8 @@ pub fn plan_deletions<'a>(
 ) -> Result<Vec<BackupDeletion>, DeletionBlocker> {
     let (on_storages, elsewhere): (Vec<&BackupObject>, Vec<&BackupObject>) =
         (backups.into_iter()).partition(|backup| storages.contains(&backup.storage));
-    // An older backup may be on the storage that has failed.
+    // Refuse if the newest successful backup is on `storages`. An older one elsewhere is not
+    // enough, because it may be on the storage that has failed.
     let newest_restorable = |list: &[&BackupObject]| {
         let restorable = list.iter().filter(|backup| backup.is_restorable());
         restorable.map(|backup| backup.meta.created_at).max()
@@ -124,7 +125,8 @@ pub fn deletion_hint(deletions: &[BackupDeletion]) -> Option<Hint> {
     }
 }
 
-/// A name that Kubernetes would reject is left out, because `kubectl` could read it as a flag.
+/// Returns whether a Backup is finished, is not being deleted, and has a valid name. `kubectl`
+/// could read an invalid name as a flag.
 fn can_delete(backup: &BackupObject) -> bool {
     backup.state.is_finished()
         && backup.meta.deletion_requested_at.is_none()

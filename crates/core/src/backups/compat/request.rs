@@ -123,7 +123,8 @@ impl DeletionRequest<'_> {
     }
 
     fn review<'a>(&'a self, incidents: &'a IncidentFacts) -> DeletionReview<'a> {
-        // Only Restores and binlogs are matched by namespace and cluster.
+        // `namespace` and `cluster` can stay empty. The review needs them only for Restores and
+        // binlogs, and this request has neither.
         DeletionReview {
             namespace: "",
             cluster: "",
@@ -140,7 +141,8 @@ impl DeletionRequest<'_> {
         }
     }
 
-    /// The request has no incidents, so only its name shows that a schedule was renamed.
+    /// Infers from the schedule names on the Backups which schedules an incident has renamed. The
+    /// request has no incident records that would show this.
     fn infer_incidents(&self) -> IncidentFacts {
         let with_original = |name: &String| {
             let schedules = self.spec.schedules.iter().map(|schedule| &schedule.name);

@@ -19,8 +19,9 @@ pub struct IncidentFacts {
 }
 
 impl IncidentFacts {
-    /// `closed` incidents count because a failback takes over the storages of the later incidents that it
-    /// ends, and because a Backup keeps the name of its schedule.
+    /// Collects the facts from a cluster's incidents. `closed` incidents count too, because a
+    /// failback takes over the storages of the later incidents that it ends, and because a Backup
+    /// keeps the name of its schedule.
     pub fn new(open: &[&Incident], closed: &[Incident]) -> Self {
         let has_failed_back = |incident: &Incident| incident.stage == Stage::Failback;
         let mut facts = Self::default();

@@ -316,8 +316,9 @@ impl<'a> DeletionReview<'a> {
         complete.filter_map(BackupObject::ended_at).min()
     }
 
-    /// A test backup has no schedule. Its restore points are kept like those of the most frequent one,
-    /// and a backup covers them only if it stays at least as long.
+    /// Decides whether a test backup may be deleted. It has no schedule, so its restore points are
+    /// kept as long as those of the most frequent schedule. Another backup covers these restore
+    /// points only if it stays at least as long.
     fn judge_test_backup(self, backup: &BackupObject) -> Verdict {
         let expiry = self.promised_expiry(backup);
         if expiry == Expiry::Due {
@@ -341,7 +342,8 @@ impl<'a> DeletionReview<'a> {
         }
     }
 
-    /// Backups that start in the same second share their objects (docs/internals/operator.md 12.2).
+    /// Keeps each released Backup that shares its objects with a Backup that stays. Backups that
+    /// start in the same second share their objects (docs/internals/operator.md 12.2).
     fn hold_shared_data(self, plan: &mut DeletionPlan) {
         let released: BTreeSet<String> = plan
             .released()

@@ -43,7 +43,8 @@ impl<'a> DeletionReview<'a> {
         let (Some(keep_count), deletes_data) = schedule.retention() else {
             return Expiry::Never;
         };
-        // Such a retention leaves the data, but the script deletes that of test backups and volumes.
+        // This retention deletes only the Backup and leaves its data. The script would delete the
+        // data of a test backup or a volume too, so those never expire.
         if !deletes_data && (is_test || backup.is_on_volume()) {
             return Expiry::Never;
         }

@@ -127,7 +127,8 @@ impl<'a> BinlogSwitch<'a> {
             .or_else(|| self.find_unchecked_repair())
     }
 
-    /// An earlier failback found the location unfit, so leeward has to try to read it again.
+    /// Refuses a second failback if no read of the location was attempted. The first failback found
+    /// the location unfit, so leeward has to try to read it again.
     fn find_unchecked_repair(&self) -> Option<Finding> {
         self.merged.binlogs_remain_on.as_ref()?;
         let message = format!(
@@ -202,7 +203,8 @@ impl<'a> BinlogSwitch<'a> {
         Some(Finding::refuse(ids::BINLOG_CACHE_STALE, message).hint(self.remove_cache_command()))
     }
 
-    /// A backup on a volume does not show that the collector can use S3.
+    /// Refuses the switch if the backup that proves the stage is on a volume. Such a backup does
+    /// not show that the collector can use S3.
     fn find_proof_on_volume(&self) -> Option<Finding> {
         let proven = self
             .proven_storage()
@@ -254,8 +256,9 @@ impl<'a> BinlogSwitch<'a> {
         if self.stage == Stage::Resume {
             return Freshness::Current;
         }
-        // The second failback is refused for a stale cache. If this machine cannot read the storage,
-        // the user could never show that the cache is gone.
+        // If a second failback has tried to read the storage and failed, report `Unknown`. `Stale`
+        // would refuse the stage, and the user could never show from this machine that the cache is
+        // gone.
         let cannot_be_shown =
             !self.is_first_failback() && self.subject.binlogs.location.was_attempted();
         if cannot_be_shown || !self.merged.action.is_outage() {
@@ -337,7 +340,8 @@ impl<'a> BinlogSwitch<'a> {
 
         let (bucket, _) = storage.binlog_folder();
         let path = format!("{bucket}/{}", cache_key(storage));
-        // Only a forward reaches the Service of this site, and it would show the secret name.
+        // Describe the deletion in words if the name of the Service is secret. Only a port forward
+        // reaches that Service, and its command would show the name.
         let namespace = self.subject.current.id.namespace.as_deref();
         let is_secret_service = storage.resolved_endpoint().is_secret()
             && ServicePort::parse(&storage.endpoint(), namespace).is_some();

@@ -20,7 +20,8 @@ pub(super) fn choose(subject: &PlanSubject, target: &str, storages: &Value) -> S
     let written = subject.without_overlay.backup_source.written_storages();
     let number_of = |incident| folder_number(incident, target);
 
-    // A proposal keeps its folder too, because `plan --direct` may have applied it already.
+    // If this incident already has a folder, keep it. That also holds for an unmerged proposal,
+    // because `plan --direct` may have applied it already.
     let mut own_records = subject
         .incident_in_base
         .iter()

@@ -58,7 +58,7 @@ fn check_blocking_backups(context: &GuardContext) -> Option<Finding> {
 
 /// Lists the conditions that only the API server shows.
 fn note_unchecked(context: &GuardContext) -> Finding {
-    // A buffer writes backups to volumes, which the operator's sidecar cannot
+    // A buffer writes backups to volumes, which the operator's sidecar does not support
     // (docs/internals/operator.md 3).
     let may_use_sidecar = context.subject.rules.has_quirk(Quirk::HasSidecar);
     let sidecar_caveat = if context.request.action == Action::Buffer && may_use_sidecar {

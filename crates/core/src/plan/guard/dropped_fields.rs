@@ -37,7 +37,8 @@ pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
         .collect()
 }
 
-/// Warns if leeward does not know one of the fields, because backups may depend on it.
+/// Reports the fields of `old` that `new` lacks. The finding is a warning if leeward does not know
+/// one of them, because backups may depend on it. Otherwise it is a note.
 fn report_dropped_fields(old: &Storage, new: &Storage) -> Option<Finding> {
     let kept = list_fields(new);
     let mut dropped = list_fields(old);

@@ -75,7 +75,8 @@ fn find_dropped_encryption(
     })
 }
 
-/// Refuses to copy ciphertext. SOPS binds it to its path, so Flux could no longer decrypt the object.
+/// Refuses to copy a field that SOPS has encrypted. SOPS binds the ciphertext to the field's path,
+/// so Flux could no longer decrypt an object with such a copy.
 fn check_ciphertext(context: &GuardContext) -> Option<Finding> {
     let mut new_storages =
         (context.target_storages()).filter(|storage| context.is_new(&storage.name));

@@ -27,7 +27,8 @@ pub(in crate::plan) fn check(context: &GuardContext) -> Vec<Finding> {
 /// Warns that a restore would ignore the binlogs whose collection the incident pauses or moves.
 pub(super) fn check_replay(context: &GuardContext) -> Option<Finding> {
     let subject = context.subject;
-    // The check of a backup's binlogs has asked the running operator for its version.
+    // Skip this guard if a backup's binlogs were inspected. That inspection has asked the running
+    // operator for its version.
     let is_inspected = subject
         .inspected_backups
         .iter()
@@ -39,7 +40,8 @@ pub(super) fn check_replay(context: &GuardContext) -> Option<Finding> {
     }
 
     let message = match RestoreVersions::from_rules(subject.rules).replay_restriction()? {
-        // A doubt matters only where point-in-time recovery is the purpose of the change.
+        // An inconclusive result matters only at stage `resume`, whose purpose is point-in-time
+        // recovery.
         Continuity::NotChecked(_) if context.request.stage != Stage::Resume => return None,
         Continuity::NotChecked(unchecked) => unchecked.message,
         state => format!("the binlogs {state}"),
@@ -52,7 +54,8 @@ fn check_proof(context: &GuardContext) -> Option<Finding> {
     let subject = context.subject;
     // Without a backup, the stage either needs none or is refused already.
     let name = context.desired.incident.confirmed_backup.as_ref()?;
-    // The schedules of a planned move have not left before stage `resume`.
+    // The failback of a planned move needs no proof before stage `resume`, because the schedules
+    // are still on the original storage.
     let merged = subject.incident_in_base.as_ref()?;
     let changes_nothing = context.request.stage == Stage::Failback
         && (merged.action, merged.stage) == (Action::Move, Stage::Protect);
@@ -133,7 +136,8 @@ fn warn_stopped_collector(backup: &CheckedBackup) -> Option<Finding> {
     )
 }
 
-/// The incident's record of a possible gap goes away with the cleanup, so it is shown once more.
+/// Warns about a possible gap in the binlogs that no backup is known to have closed. The cleanup
+/// removes the incident's record of that gap, so this is the last chance to show it.
 fn warn_unclosed_gap(context: &GuardContext) -> Option<Finding> {
     let subject = context.subject;
     let merged = subject.incident_in_base.as_ref()?;

@@ -11,13 +11,14 @@ pub(in crate::plan) fn check(context: &GuardContext) -> Vec<Finding> {
         return Vec::new();
     };
 
-    // Once the incident is merged, another name would separate the cluster from its record.
+    // Once the incident is merged, drop the finding about an assumed release name. Changing the
+    // name now would separate the cluster from its incident record.
     let mut findings = release.findings.clone();
     if context.subject.incident_in_base.is_some() {
         findings.retain(|finding| finding.id != ids::HELM_RELEASE_ASSUMED);
     }
 
-    // A cleanup removes the patch that these are about.
+    // Drop the findings about the incident's patch, because a cleanup removes that patch.
     if context.request.stage == Stage::Cleanup {
         findings.retain(|finding| {
             ![ids::HELM_VALUES_TEXT, ids::HELM_VALUES_CREATED].contains(&finding.id)

@@ -62,7 +62,8 @@ impl AddressChange<'_> {
         Some((backups.iter()).filter(|backup| self.storages.contains(&backup.storage.as_str())))
     }
 
-    /// The operator records the new address for a running backup, whose Job keeps the old one.
+    /// Refuses the change while a backup runs, and warns if that is unknown. The operator would
+    /// record the new address for that backup, although its Job keeps the old one.
     fn check_running_backups(&self) -> Finding {
         let Some(mut backups) = self.backups() else {
             let message = format!(
@@ -161,7 +162,8 @@ impl AddressChange<'_> {
         }
     }
 
-    /// `error` is the reason why a listing at the new address failed, if one was tried.
+    /// Judges the new address without a listing that shows the existing backups there. `error` is
+    /// the reason why the listing failed, if one was tried.
     fn judge_without_listing(&self, error: Option<&str>) -> Finding {
         let (old, new) = (
             self.before.resolved_endpoint(),

@@ -109,7 +109,7 @@ fn warn_about_old_settings(context: &GuardContext, repaired: &[RepairedStorage])
             "existing Backups on `{}` keep the old settings in their status, and restores and deletions use those: once a backup has succeeded with the new ones, update each older Backup",
             names.join("`, `")
         );
-        // Another site may have a Backup of the same name.
+        // Always include `--context`, because another site may have a Backup of the same name.
         let command = SuggestedCommand::kubectl("patch")
             .operand("pxc-backup")
             .operand(placeholder("BACKUP"))

@@ -229,12 +229,13 @@ fn written_values(change: &BackupChange) -> Vec<Value> {
     match change {
         BackupChange::RemoveStorage { .. } => Vec::new(),
         BackupChange::AddStorage { name, value, .. } => {
-            // A variable in the bucket is kept from the user's own location on purpose.
+            // Leave out the bucket. leeward copies a variable there from the user's own location on
+            // purpose.
             let mut value = value.clone();
             if let Some(bucket) = value.pointer_mut("/s3/bucket") {
                 *bucket = Value::Null;
             }
-            // So is one in the pod settings, which are copied from another storage.
+            // Leave out the pod settings too, because they are copied from another storage.
             if let Some(fields) = value.as_object_mut() {
                 fields.retain(|field, _| !POD_FIELDS.contains(&field.as_str()));
             }

@@ -1,4 +1,5 @@
-//! Runs the guards that depend only on a cluster's settings, for a change that is no plan.
+//! Runs the guards that depend only on a cluster's settings, for a change that leeward has not
+//! planned.
 
 use super::{cluster, pitr, schedule, shared_location, storage, volume};
 use crate::model::backup::Storage;
@@ -7,7 +8,7 @@ use crate::model::finding::{Finding, Level};
 use crate::model::version::VersionRules;
 use crate::plan::schedule_name;
 
-/// Returns the settings that stop backups or binlogs, or that make them overwrite each other.
+/// Reports the settings that stop backups or binlogs, or that make them overwrite each other.
 pub(crate) fn check_settings(cluster: &Cluster, rules: VersionRules) -> Vec<Finding> {
     let backup = &cluster.backup;
     let mut findings = storage::check_storage_references(backup);

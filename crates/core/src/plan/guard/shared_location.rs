@@ -53,7 +53,8 @@ type WritersByCluster<'a> = BTreeMap<usize, Vec<LocationWriter<'a>>>;
 /// The writers that one cluster has at one location, before and after the change.
 struct ClusterWriters<'a> {
     cluster_index: usize,
-    /// Whether the plan repairs the cluster. Such clusters shared their server before, too.
+    /// Whether the plan repairs the cluster. A clash between two repaired clusters never counts as
+    /// new, because they shared their server before the repair too.
     is_repaired: bool,
     before: &'a [LocationWriter<'a>],
     after: &'a [LocationWriter<'a>],
@@ -155,7 +156,8 @@ fn is_repair(plan: &ClusterPlan) -> bool {
     incident.is_some_and(|incident| incident.action == Action::Repair)
 }
 
-/// Returns whether the merge can change the endpoint of a storage. On Amazon S3, the region does.
+/// Returns whether the merge can change the endpoint of a storage. On Amazon S3, a new region
+/// changes the endpoint too.
 fn changes_address(plan: &ClusterPlan) -> bool {
     plan.changes_on_merge.iter().any(|change| {
         matches!(change, BackupChange::SetStorageField { field, .. }

@@ -23,7 +23,8 @@ pub(super) fn check(context: &GuardContext) -> Option<Finding> {
     let (level, hint) = if context.subject.incident_in_base.is_some() {
         (Level::Warn, "if several sites deploy this cluster, fail back, or move to a storage with the variable".to_owned())
     } else if has_placeholder(variable) {
-        // It names one entry of a secret store, so it differs only if each site has its own store.
+        // A placeholder names one entry of a secret store, so its value differs between sites only
+        // if each site has its own store.
         (
             Level::Warn,
             "if several sites deploy this cluster, give each a folder of its own before you merge"

@@ -93,7 +93,8 @@ fn is_target(context: &GuardContext, storage: &Storage) -> bool {
 }
 
 /// Checks one storage. A problem is a refusal if the incident sends backups to the storage, and
-/// otherwise a warning. One problem does not keep a repair from fixing another.
+/// otherwise a warning. A repair gets only warnings, so that one problem does not keep it from
+/// fixing another.
 fn check_storage(context: &GuardContext, storage: &Storage) -> Vec<Finding> {
     let is_repair = context.request.action == Action::Repair;
     let level = if is_target(context, storage) && !is_repair {

@@ -19,14 +19,17 @@ use crate::plan::request::PlanSubject;
 pub(in crate::plan) enum CollectorDecision {
     /// No collector runs, or none of its settings changes.
     Unaffected,
-    /// The old settings cannot have made the cluster fail, so the operator updates the collector.
+    /// Readiness is unknown, but none of the replaced settings can make the collector exit. So the
+    /// cluster is assumed to be ready.
     CannotBlock,
     /// The cluster is ready, so the operator updates the collector.
     Ready(ReadinessSource),
     /// PITR is off already, and this incident's stage resume turns it on.
     StaysPaused,
+    /// The cluster is not ready, so the operator would not update the collector. PITR is paused.
     Failing(ReadinessSource),
-    /// The collector has the old settings, and may be failing.
+    /// Readiness is unknown, and the old settings can make the collector exit. PITR is paused as a
+    /// precaution.
     MayBeFailing,
 }
 
@@ -39,7 +42,7 @@ impl CollectorDecision {
     }
 }
 
-/// `repaired` is the backup spec with the new settings.
+/// Decides how the collector gets the new settings. `repaired` is the backup spec that has them.
 pub(in crate::plan) fn decide_for_collector(
     subject: &PlanSubject,
     affected: &AffectedSet,

@@ -42,7 +42,8 @@ pub enum AddressEvidence {
     /// There are no keys, or the endpoint does not change.
     #[default]
     NotRequested,
-    /// The host does not come from the user, so it got no keys.
+    /// The new host comes from a file or a branch, and the user has not typed it. So leeward has
+    /// not sent it the storage's keys.
     UntrustedHost,
     Unread(RequestError),
     /// The new endpoint has no bucket of this name.

@@ -22,7 +22,8 @@ impl ChosenAction {
         match target {
             Target::S3(_) => matches!(self.action, Action::Failover | Action::Move),
             Target::Filesystem(_) => self.action == Action::Buffer,
-            // A name alone does not contradict an action that the request spells out.
+            // If the request names its action explicitly, a target that is only a storage name does
+            // not contradict it.
             Target::Listed(_) if !self.is_implied => true,
             Target::Listed(_) if self.action.is_in_place() => false,
             // The planner refuses a name that the cluster does not list.

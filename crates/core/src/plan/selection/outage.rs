@@ -74,7 +74,8 @@ impl Outage {
             "storage `{storage}` {verb} on different servers: {}; name the clusters, or their site with `--context`",
             groups.join("; ")
         );
-        // A hint that named one of them could move the backups of a healthy site.
+        // Suggest only a placeholder. A hint that named one of the clusters could move the backups
+        // of a healthy site.
         let hint = Hint::flag(Flag::CLUSTER, placeholder("ROOT:NAMESPACE/NAME"));
         Err(refused(message).hint(hint))
     }

@@ -103,7 +103,8 @@ pub fn diagnosis_command() -> SuggestedCommand {
 fn check_repair(suggested: &SuggestedSetting, settings: &RepairSettings) -> Option<Finding> {
     let is_covered = |(field, _): (Setting, &str)| {
         field == suggested.field
-            // Turning verification off replaces a CA, and either time can be the collector's limit.
+            // Turning certificate verification off is an alternative to a CA. Either time setting
+            // can be the collector's time limit.
             || (field, suggested.field) == (Setting::VerifyTls, Setting::CaBundle)
             || (field.is_of_collector() && suggested.field.is_of_collector())
     };

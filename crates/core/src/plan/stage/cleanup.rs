@@ -110,7 +110,8 @@ pub(super) fn desired_state(
     })
 }
 
-/// After a failback, or without an incident, removing storages is all that this stage does.
+/// Returns whether the cleanup has to remove all unused storages, or else be refused. After a
+/// failback, or without an incident, removing storages is all that this stage does.
 fn must_remove_all(subject: &PlanSubject) -> bool {
     let merged = subject.incident_in_base.as_ref();
     merged.is_none_or(|merged| merged.stage == Stage::Failback)

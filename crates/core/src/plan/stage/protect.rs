@@ -202,7 +202,7 @@ pub(super) fn new_incident(
     draft: BackupDraft,
 ) -> Incident {
     let cluster = &subject.without_overlay;
-    // Another spelling is no reason to change a merged record.
+    // Keep the endpoint of the merged record if the new one is only spelled differently.
     let recorded_endpoint = subject
         .incident_in_base
         .as_ref()

@@ -101,7 +101,8 @@ impl<'a> ReleaseRollout<'a> {
             };
         }
 
-        // An owner that waits for healthy objects is held up by the release, not the reverse.
+        // Report the worse check. On a tie, report the release if it has the new values, because an
+        // owner that waits for healthy objects is held up by the release, not the reverse.
         let is_release_worse = release_check.outcome > owner_check.outcome;
         if is_release_worse || (has_values && release_check.outcome == owner_check.outcome) {
             release_check

@@ -26,8 +26,8 @@ pub(in crate::verify) fn compare_prediction(
     let predicted = &source.predicted_object()?.value;
     let values = source.release()?.merged_values(source.document()?).ok()?;
 
-    // Defaults depend on the exact chart version, and a layer that leeward cannot read may
-    // override them.
+    // Leave the chart's defaults out of the comparison. They depend on the exact chart version, and
+    // a layer of values that leeward cannot read may override them.
     let mut expected = predicted["spec"]["backup"].clone();
     if let Some(pitr) = expected.get_mut("pitr") {
         remove_defaults(pitr, &values["backup"]["pitr"]);
@@ -54,14 +54,16 @@ fn remove_defaults(settings: &mut Value, values: &Value) {
 }
 
 struct Comparison {
-    /// The chart passes unknown fields of storages and schedules on, and the API server drops them.
+    /// The paths of the predicted fields that the CRD does not declare. The chart passes unknown
+    /// fields of storages and schedules on, but the API server drops them, so they may be absent.
     undeclared: Vec<String>,
     diff: PredictionDiff,
 }
 
 impl Comparison {
-    /// Fields that only the live object has are no difference: they are defaults, or come from a
-    /// layer that leeward cannot read.
+    /// Compares `expected` with `live` recursively, and records the differences. Fields that only
+    /// the live object has do not count: they are defaults, or come from a layer that leeward
+    /// cannot read.
     fn compare(&mut self, path: &str, expected: &Value, live: &Value) {
         if live.is_null() && self.undeclared.iter().any(|field| field == path) {
             return;
