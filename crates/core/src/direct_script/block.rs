@@ -58,7 +58,8 @@ pub(super) fn build_block(
         (block.commands).extend(patch_without_ownership(kubectl, &object, &patch)?);
     } else {
         suspender.add_commands(&mut block, root, &object, kubectl)?;
-        // The default field manager lets Flux take these fields over after the merge.
+        // Patch with the default field manager of kubectl, so that Flux can take these fields over
+        // after the merge.
         let arguments = ["--type", "json", "-p", &patch];
         (block.commands).push(kubectl.command("patch", &object, &arguments)?);
     }
@@ -106,8 +107,10 @@ fn json_patch(plan: &ClusterPlan, current: &Cluster, deployed: &Cluster) -> anyh
     Ok(text)
 }
 
-/// Lets the API server copy the pod settings of a new storage from the old one, if they have a
-/// secret, or a variable that only Flux would fill in.
+/// Removes the pod settings that the script cannot print from each new storage: those with a
+/// secret, or with a variable that only Flux would fill in. Appends `copy` operations instead, so
+/// that the API server takes them from an existing storage. A setting that no existing storage has
+/// stays in the patch.
 fn copy_unprintable_fields(operations: &mut Vec<Value>, current: &Cluster) {
     let mut copies = Vec::new();
     for operation in operations.iter_mut().filter(|step| step["op"] == "add") {

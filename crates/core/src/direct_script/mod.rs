@@ -75,7 +75,8 @@ impl DirectScript<'_> {
                 .with_context(|| format!("`{id}` is not in the base"))?;
             check_context(self.fleet, &self.patched_clusters, id, root)?;
 
-            // The current context may change before the script, or its later steps, are run.
+            // Name the current context explicitly, because it may change before the user runs the
+            // script or its later steps.
             let kubectl = Kubectl {
                 context: kubectl.context.or(self.current_context.as_deref()),
                 ..*kubectl

@@ -20,7 +20,8 @@ pub fn patch_without_ownership(
     let manager = format!("--field-manager={FIELD_MANAGER}");
     let change = kubectl.command("patch", cluster, &[&manager, "--type", "json", "-p", patch])?;
 
-    // `kubectl get` prints a patch that removes the manager's entry, whose index only it knows.
+    // To give up the fields, remove this manager's entry from `managedFields`. The entry's index is
+    // known only when the script runs, so `kubectl get` prints that patch from a Go template.
     let entry = "/metadata/managedFields/{{$index}}";
     let operations = format!(
         r#"{{"op":"test","path":"{entry}/manager","value":"{FIELD_MANAGER}"}},{{"op":"remove","path":"{entry}"}}"#
@@ -34,7 +35,8 @@ pub fn patch_without_ownership(
     let print = kubectl.command("get", cluster, &["-o", &template.concat()])?;
     let remove = kubectl.command("patch", cluster, &["--type", "json", "-p"])?;
 
-    // The entries are sorted by time, so the index changes when the operator reacts to the patch.
+    // Retry the removal. The entries are sorted by time, so the index can change between `get` and
+    // `patch` when the operator reacts to the change.
     let retry =
         format!(r#"for attempt in 1 2 3 4 5; do sleep 1; {remove} "$({print})" && break; done"#);
     Ok([change, retry])

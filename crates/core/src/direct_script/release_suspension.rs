@@ -109,13 +109,15 @@ impl Suspender<'_> {
         );
         self.add_suspensions(block, suspensions, cluster_kubectl)?;
 
-        // A merge into a values file does not change the object that reads it.
+        // If the values are in a file of their own, the merge does not change the Application that
+        // reads them. So no parent has to update that Application before it is resumed.
         if release.reader.is_some() {
             return Ok(());
         }
 
-        // Resumed with the old values, the release would revert the patch. So its parents have to
-        // deliver the merged values first.
+        // If the release were resumed with the old values, it would revert the patch. So its
+        // parents have to deliver the merged values first. The first command in `resume` is for the
+        // release itself. The others resume the parents, and move to the earlier step.
         block.update_release = block.resume.split_off(1);
         if is_skipped_by_flux {
             let kubectl = self.kubectl_for(id, is_remote, cluster_kubectl)?;

@@ -32,7 +32,7 @@ const NO_ARGUMENTS: &str =
 /// The steps for one cluster.
 #[derive(Default)]
 pub struct ScriptBlock {
-    /// The cluster with its root.
+    /// The id of the cluster, `ROOT:NAMESPACE/NAME`, for messages.
     pub cluster: String,
     /// Comments above the commands.
     pub notes: Vec<String>,
@@ -49,8 +49,8 @@ pub struct ScriptBlock {
 }
 
 impl ScriptBlock {
-    /// Adds the checks that the reasons for a JSON patch still hold. `live` is the metadata of the
-    /// cluster, if it was read.
+    /// Adds the checks that a JSON patch is still up to date when the script runs. `live` is the
+    /// metadata of the cluster, if it was read.
     ///
     /// The cluster must be the same object with the same `spec`, and the patch must apply and change
     /// something. The patch alone would also apply after a failback, or twice if it only adds fields.
@@ -75,7 +75,8 @@ impl ScriptBlock {
 
         let arguments = ["--dry-run=server", "--type", "json", "-p", patch];
         let dry_run = kubectl.command("patch", cluster, &arguments)?;
-        // kubectl prints nothing here if the patch fails.
+        // `grep` succeeds only if it sees a line without "(no change)". So the check also fails if
+        // the patch fails, because kubectl then prints nothing to stdout.
         (self.checks).push(format!(r#"{dry_run} | grep -qvF "(no change)""#));
         Ok(())
     }
@@ -84,7 +85,8 @@ impl ScriptBlock {
 /// Returns the commands of all clusters. A failure ends the block of one cluster and sets the exit
 /// status.
 pub fn render_blocks(blocks: &[ScriptBlock]) -> Vec<String> {
-    // A failure of any command in a chain is meant to reach its `||`, and `$` occurs in Go templates.
+    // Turn off two shellcheck warnings. SC2015: in `a && b || c`, a failure of any command is meant
+    // to run `c`. SC2016: a `$` in single quotes belongs to a Go template.
     let header = [
         "# shellcheck shell=sh disable=SC2015,SC2016",
         "leeward_failed=",

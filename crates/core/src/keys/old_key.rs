@@ -1,5 +1,6 @@
 //! Decides whether a running pod may have started with an old key, or a Restore may still need it.
-//! `access` has the flags that select the cluster's API server in a hint.
+//! The parameter `access` has the flags with which a suggested command reaches the cluster's API
+//! server.
 
 use jiff::Timestamp;
 use serde_json::Value;
@@ -37,8 +38,8 @@ pub fn check_backups(
 /// Refuses while a Restore of a namespace is unfinished, because its pod may have started with the
 /// old key.
 ///
-/// If the namespace `gets_new_key`, a failed Restore that no later one has superseded counts too.
-/// Its next attempt may read a folder that only the old key allows.
+/// If `gets_new_key` is set for the namespace, also refuses for a failed Restore that no later one
+/// has superseded. Its next attempt may read a folder that only the old key allows.
 pub fn check_restores(restores: &[RestoreObject], gets_new_key: bool) -> Result<(), Failure> {
     let mut pending = RestoreObject::list_pending(restores);
     let Some(restore) = pending.find(|restore| gets_new_key || !restore.is_finished()) else {

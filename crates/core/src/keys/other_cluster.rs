@@ -17,8 +17,8 @@ pub struct OtherCluster {
 
 /// The selectable clusters with which an [`OtherCluster`] may share a Secret.
 pub enum SecretReach {
-    /// The clusters of the root of which it is a further installation. `--revoke` can find it
-    /// through them.
+    /// The clusters of this root. The other cluster is an additional deployment of the same root,
+    /// so `--revoke` can find it through them.
     Root(RepoPath),
     /// The clusters in this namespace, or all clusters if the namespace is unknown.
     Namespace(Option<String>),
@@ -36,7 +36,8 @@ impl SecretReach {
 }
 
 impl OtherCluster {
-    /// Returns why this cluster may use the key of `scope` unnoticed, if it may.
+    /// Explains why this cluster may use the same key as the clusters in `scope` without leeward
+    /// noticing. Returns `None` if it uses another server, or if `--revoke` checks it.
     pub fn explain_unchecked(&self, endpoint: &str, scope: &[ScopedCluster]) -> Option<String> {
         let name = &self.description;
         let Some(backup) = &self.backup else {

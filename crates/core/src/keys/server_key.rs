@@ -9,7 +9,8 @@ use jiff::{SignedDuration, Timestamp};
 use crate::model::new_key::fingerprint;
 use crate::model::server_key::{KeyOrigin, ServerKey};
 
-/// The age after which the run that created a key is assumed to have pushed it, or to have ended.
+/// A younger key is never deleted. After this time, the run that created the key is assumed to have
+/// pushed it to Git, or to have ended.
 const MIN_UNUSED_AGE: SignedDuration = SignedDuration::from_hours(1);
 
 /// Identifies the rotations that one base branch proposes for one endpoint. No input is secret.
@@ -19,8 +20,9 @@ pub fn rotation_digest(repository: &str, base_branch: &str, endpoint: &str) -> S
     fingerprint([repository, base_branch, endpoint].join("\n").as_bytes())
 }
 
-/// Returns the creation time, by fingerprint, of the keys that may be deleted once nothing is shown
-/// to use them.
+/// Returns the candidates for deletion, as a map from fingerprint to creation time: the active keys
+/// that were created with this `digest` and are old enough. The caller still has to check that
+/// nothing uses them.
 ///
 /// A disabled key stays, so that its revocation can be undone.
 pub fn list_removable(

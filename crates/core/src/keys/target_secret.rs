@@ -1,5 +1,5 @@
-//! The Secret of a target on the server of a key. It may hold that key, although no backup uses it
-//! before a failover.
+//! The Secret of a failover target that is on the same server as the key being replaced. That
+//! Secret may hold the old key too, although no backup uses it before a failover.
 
 use std::collections::BTreeMap;
 
@@ -79,7 +79,8 @@ impl TargetSecret {
     }
 }
 
-/// The new key of the storage does not do, because its policy lacks the folders of the target.
+/// Returns the command that gives a target its own new key. The target cannot use the storage's new
+/// key, because that key's policy does not allow the target's folders.
 fn replace_command(target: &str) -> SuggestedCommand {
     SuggestedCommand::leeward(Subcommand::Key)
         .flag(Flag::TO, target)

@@ -95,6 +95,7 @@ pub fn step_after_advance<'a>(results: impl IntoIterator<Item = &'a Progress>) -
         .peekable();
     unfinished.peek()?;
 
+    // A wait is distant if the awaited event can be days away, such as a repair.
     let is_distant = |progress: &Progress| {
         progress.reason.state() == AdvanceState::Waiting && progress.imminent_event().is_none()
     };

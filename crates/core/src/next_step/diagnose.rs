@@ -11,7 +11,7 @@ use crate::suggestion::Arguments;
 
 /// The subject and the sources of a run of `diagnose`.
 pub struct DiagnoseRun<'a> {
-    /// Has access flags only if the run is live.
+    /// The flags to repeat. They include `--context` and `--kubeconfig` only if `is_live` is set.
     pub invocation: Invocation<'a>,
     pub clusters: &'a [String],
     /// The storage that fails.
@@ -112,7 +112,8 @@ impl DiagnoseRun<'_> {
         }
     }
 
-    /// A probe can show a fix only on the storage's side.
+    /// Returns the evidence that can confirm a fix of `cause`. A probe can do so only if the fault
+    /// was in the storage.
     fn source_that_shows_fix(&self, cause: Cause) -> Source {
         let can_probe = self.probe.url.is_some() || (self.probe.is_enabled && self.is_on_s3);
         if can_probe && !self.has_read_cluster() && cause.side() == Side::Storage {

@@ -11,7 +11,8 @@ use crate::suggestion::{
     ArgumentValue, Arguments, Flag, Hint, Subcommand, SuggestedCommand, placeholder,
 };
 
-/// The state in which the later steps are asked for.
+/// The state that is assumed when choosing the later steps: the user has applied the change, and a
+/// backup has succeeded with it.
 pub(crate) const APPLIED: Rollout = Rollout::Merged(BackupEvidence::OnCurrentStorage);
 
 /// Chooses the commands for one cluster that is changed by hand.
@@ -104,7 +105,8 @@ impl ManualCommands<'_> {
     /// Returns the command that takes a backup on the storage that the stage depends on.
     pub(crate) fn test_backup(&self, plan: &ClusterPlan, incident: &Incident) -> SuggestedCommand {
         let storages = if incident.stage == Stage::Failback {
-            // A refused failback waits for a backup under the record that the cluster has now.
+            // A refused failback changes nothing. So choose the storage from the incident record
+            // and the settings that the live cluster has now, not from the planned ones.
             let mut open = self.open_incidents.iter();
             match open.find(|open| open.id == incident.id && plan.is_refused()) {
                 Some(recorded) => failback_proof_storages(recorded, self.spec),

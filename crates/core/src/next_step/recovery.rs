@@ -25,7 +25,8 @@ pub fn step_after_merge<'a>(plan: &'a Plan, keys: Keys<'a>) -> Option<Step<'a>> 
 
     Some(Step::Verify(Verification {
         incident: plan.incident.as_str(),
-        // Before the merge, `verify` would otherwise check the previous stage instead of waiting.
+        // Name every stage after the first. Without `--stage`, a `verify` that runs before the
+        // merge would check the previous stage instead of waiting.
         stage: (plan.stage != Stage::Protect).then_some(plan.stage),
         cluster: (plan.clusters.len() == 1).then(|| first.cluster.id.to_string()),
         backup,

@@ -175,7 +175,8 @@ struct ScriptInput<'a> {
     variable_check: Option<String>,
     /// The commands that compare those variables with the live objects.
     comparisons: Vec<String>,
-    /// Whether a remote needs a forward, which would show the secret name of its Service.
+    /// Whether a remote is a Service whose name is secret. It gets no port forward, because the
+    /// command would show that name.
     has_secret_service: bool,
     cluster_name: &'a str,
     cluster_uid: &'a str,
@@ -188,7 +189,8 @@ struct ScriptInput<'a> {
 }
 
 impl<'a> ForwardedRemote<'a> {
-    /// Returns `None` unless the remote may be a Service. The flag says whether its name is secret.
+    /// Returns the port forward for a remote, and whether the name of its Service is secret.
+    /// Returns `None` if the remote's endpoint cannot be a Kubernetes Service.
     fn new(remote: &'a RcloneRemote, namespace: &str) -> Option<(Self, bool)> {
         let endpoint = Endpoint::parse(&remote.endpoint).ok()?;
         let service = ServicePort::parse(endpoint.authority(), Some(namespace))?;

@@ -70,6 +70,7 @@ pub(super) fn revert(
         };
 
         let current = document.pointer(path);
+        // The patch created this mapping empty. If it now holds other fields, keep it.
         let is_used_parent = new == Some(&json!({})) && current != new;
         if current == old || is_used_parent {
             continue;

@@ -82,9 +82,11 @@ impl BlockForm {
     }
 }
 
-/// Removes each scalar or list from `settings` that has free text, which only the live cluster may
-/// know, or a value from a Secret. Returns the paths of those that `live` lacks: the user
-/// has to fill them in.
+/// Removes each scalar or list from `settings` that has free text or a value from a Secret. Free
+/// text is text in a live object that leeward does not know to be safe to show.
+///
+/// Returns the paths of the removed values that `live` does not already have. The user has to fill
+/// those in.
 #[doc(hidden)]
 pub fn omit_free_text(settings: &mut Value, live: &Value) -> Vec<String> {
     let shown = without_secrets(settings);
@@ -142,7 +144,8 @@ impl ClusterPlan {
             let endpoint = &mut incident.affected.endpoint;
             *endpoint = Resolved::new(&endpoint).to_string();
         }
-        // The block has no secret, and names what it leaves out.
+        // Drop the finding about a secret in Git. The block to paste has no secret, and names the
+        // fields that it leaves out.
         self.findings
             .retain(|finding| finding.id != ids::SECRET_IN_GIT);
     }

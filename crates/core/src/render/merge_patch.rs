@@ -92,8 +92,9 @@ impl MergePatch {
             "kind": object.kind,
             "metadata": {"name": object.name},
         });
-        // A strategic merge would replace the list that the pointer leads through, so the caller's
-        // proof rejects such a patch.
+        // This treats every step of the pointer as the key of a mapping. If the pointer leads
+        // through a list, the patch would replace that list. The caller rejects such a patch when
+        // it checks the build.
         let mut backup_spec = &mut document;
         for key in split_pointer(backup_source) {
             backup_spec = &mut backup_spec[key];

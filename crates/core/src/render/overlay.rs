@@ -124,7 +124,8 @@ pub fn render_in_place_overlay(
     let name = incident.cluster.id().namespaced_name();
     let record = template::render("incident.yaml.j2", &json!({"i": incident}))?;
 
-    // No kustomization keeps Argo CD from applying the record with the files around it.
+    // This overlay has no kustomization, so Argo CD could apply `incident.yaml` together with the
+    // files around it. The comment in its first line makes Argo CD skip it.
     Ok(InPlaceOverlay {
         patch: patch::render_backup_patch(incident, changes, cluster, &name)?,
         incident: [b"# +argocd:skip-file-rendering\n", &record[..]].concat(),

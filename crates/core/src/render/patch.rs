@@ -100,7 +100,8 @@ pub fn render_backup_patch(
 
     let patch = template::render("backup-patch.yaml.j2", &context)?;
 
-    // kustomize cannot patch the inside of a string.
+    // If the Helm values are one string inside a manifest, render the patch again so that it
+    // replaces the whole string. kustomize cannot patch the inside of a string.
     let text = (source.location().zip(source.document()))
         .filter(|(location, _)| location.is_text && location.file.is_none() && !changes.is_empty());
     let Some((location, document)) = text else {
@@ -117,7 +118,8 @@ pub fn render_backup_patch(
     template::render("backup-patch.yaml.j2", &context)
 }
 
-/// Returns the context for an operation on a string. It has `lines` if a block scalar can hold it.
+/// Returns the template context for an operation whose value is a string. Its `kind` is `block` if
+/// the string can be written as a YAML block scalar.
 fn text_operation(operation: &Value) -> Value {
     let text = operation["value"].as_str().unwrap_or_default();
     let is_plain = |character: char| character == '\n' || (' '..='~').contains(&character);

@@ -51,7 +51,8 @@ pub struct SecretStore {
 pub struct ScriptOptions {
     /// `None` keeps the lifetime of the previous run. With 0, the tokens do not expire.
     pub token_days: Option<u16>,
-    /// Whether the manifests cover every cluster. If not, `advance` keeps its other roles.
+    /// Whether the manifests cover every cluster. If not, the script does not delete the roles of
+    /// `advance` in other namespaces, because a cluster that was left out may need them.
     pub covers_all_clusters: bool,
     pub environment: Option<GitHubEnvironment>,
     /// `None` if the script deploys no `CronJob`.
@@ -224,8 +225,9 @@ pub fn render_cronjob_script(script: &CronJobScript<'_>) -> anyhow::Result<Strin
     Ok(String::from_utf8(render("cronjob.sh.j2", &values)?)?)
 }
 
-/// Splits the manifests of a site by what they need: the API for policies, or a namespace. Also
-/// lists the namespaces that keep each role.
+/// Returns the template values for one site. Splits its manifests by what has to exist before they
+/// can be applied: the API for admission policies, a namespace, or nothing. Also lists the
+/// namespaces that still need each role, so that the script can prune it elsewhere.
 fn site_steps(
     context: &str,
     manifests: &str,

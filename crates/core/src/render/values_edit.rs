@@ -1,7 +1,7 @@
 //! Applies an overlay's patch to a file of Helm values in place, and takes it back.
 //!
-//! The patch decides which values return. `values-edit.yaml` has the lines that it replaced, so that
-//! their formatting and comments return too.
+//! A revert takes the old values from the patch. `values-edit.yaml` records the lines that the edit
+//! replaced, so that a revert also restores their formatting and comments.
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -59,7 +59,8 @@ impl ValuesFile<'_> {
     pub fn apply(&self, patch: &[u8]) -> anyhow::Result<ValuesEdit> {
         let mut expanded = self.read(self.bytes).ok_or_else(|| self.cannot_edit())?;
         let mut secrets = secret_values(&expanded);
-        // Only the text has the values that a repeated key overrides.
+        // Search the raw text for secrets too. If a key is repeated, the parsed document has only
+        // its last value.
         secrets.extend(secret_values(&encoding::likely_text(self.bytes).into()));
 
         let file = json_patch::parse(patch)
@@ -67,7 +68,8 @@ impl ValuesFile<'_> {
             .and_then(|()| self.write(expanded))
             .ok_or_else(|| self.cannot_edit())?;
 
-        // The values also return without their lines, so no secret has to be repeated.
+        // Record no lines if a replaced line has a secret, so that the record does not repeat it. A
+        // revert can still restore the values from the patch alone.
         let mut lines = compare_lines(
             &encoding::likely_text(self.bytes),
             &encoding::likely_text(&file),
@@ -199,7 +201,8 @@ fn compare_lines(before: &str, after: &str) -> Vec<Replacement> {
         .collect()
 }
 
-/// Puts the old lines back. The new ones may have moved, so the nearest match counts.
+/// Puts the old lines back in place of the new ones. Later edits may have moved the new lines, so
+/// this uses the match that is nearest to their recorded position.
 fn restore_lines(bytes: &[u8], replacements: &[Replacement]) -> Option<Vec<u8>> {
     let text = encoding::text(bytes).ok()?;
     let lines: Vec<&str> = text.split_inclusive('\n').collect();

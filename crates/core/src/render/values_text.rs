@@ -9,8 +9,9 @@ use crate::failure::{Failure, refused};
 use crate::model::helm::ValuesLocation;
 use crate::redact::secret_values;
 
-/// Gives the document at `index` in a file the value `expanded`, in which a string of values is
-/// parsed. Returns `None` if its lines cannot be edited.
+/// Edits the document at `index` in a file so that it has the value `expanded`. If the file has the
+/// Helm values as a string, `expanded` has them as parsed YAML. Returns `None` if the document's
+/// lines cannot be edited.
 pub fn edit_file(
     bytes: &[u8],
     index: usize,

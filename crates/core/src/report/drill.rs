@@ -216,6 +216,8 @@ impl SiteDrill {
 impl ClusterDrill {
     pub fn state(&self) -> DrillState {
         let attempt = self.record.as_ref().map(|record| &record.last_attempt);
+        // The copy is the temporary cluster that a drill restores into. Without one, the drill did
+        // not start.
         let has_copy = attempt.is_some_and(|attempt| attempt.copy_uid.is_some());
         match attempt.and_then(|attempt| attempt.failure.as_ref()) {
             Some(failure) if failure.fault == Fault::Setup && !has_copy => DrillState::Refused,

@@ -100,7 +100,7 @@ impl PullRequestBody<'_> {
             views.push(ClusterView {
                 report,
                 live,
-                // `--context` says nothing about a cluster that was not found there.
+                // Fall back to `--context` only for a cluster that was found in that context.
                 context: (configured.as_deref()).or(self.context.filter(|_| live.is_some())),
                 name: if is_unique && report.outcome.unnamed.is_none() {
                     short_name

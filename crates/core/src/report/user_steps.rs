@@ -7,7 +7,8 @@ use crate::model::incident::Action;
 use crate::next_step::by_hand::{UserStep, find_alternative};
 use crate::suggestion::Hint;
 
-/// Returns the lines that end a report. `follows_step` means that the report names a step of its own.
+/// Returns the lines that end a report. If `follows_step` is set, the report has already named a
+/// step, so the first command is labelled "Then" instead of "Next".
 #[doc(hidden)]
 pub fn render_user_steps(steps: &[UserStep], mut follows_step: bool) -> StyledText {
     let mut writer = TextWriter::default();

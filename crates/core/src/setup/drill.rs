@@ -40,7 +40,9 @@ impl<'a> DrillSite<'a> {
     }
 }
 
-/// Refuses a namespace that has another use and, if `clusters` is complete, a misspelt name.
+/// Refuses a namespace for drills that leeward's accounts or a database cluster also use. If
+/// `is_complete` says that `clusters` has all clusters of the repository, also refuses a cluster
+/// name in the settings that matches none of them.
 pub fn check_drill_settings(
     settings: &DrillSettings,
     account_namespace: &str,

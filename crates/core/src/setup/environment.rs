@@ -14,7 +14,8 @@ pub struct GitHubEnvironment {
     name: &'static str,
     /// The branch whose jobs may use it.
     branch: String,
-    /// For each secret, the path of a workflow that reads it outside the environment, or nothing.
+    /// For each secret, the path of a workflow that reads it outside the environment. The path is
+    /// empty if there is no such workflow.
     outside_readers: BTreeMap<&'static str, String>,
 }
 

@@ -17,7 +17,8 @@ use crate::model::name::{abbreviate_list, is_dns_label, parse_object_name};
 use crate::model::object::{Object, ObjectId, PXC_GROUP, PXC_KIND};
 use crate::preview::{RootChange, controller_objects_to_read, resolve_namespaces};
 
-/// The groups and resources that the labels of a live object can lead a preview to.
+/// The API groups and resources of the Flux and Argo CD objects that a preview may read when it
+/// follows the labels of a live object to its controller.
 const CONTROLLER_RESOURCES: [(&str, &str); 4] = [
     ("argoproj.io", "applications"),
     ("argoproj.io", "appprojects"),
@@ -25,7 +26,8 @@ const CONTROLLER_RESOURCES: [(&str, &str); 4] = [
     ("source.toolkit.fluxcd.io", "gitrepositories"),
 ];
 
-/// The rights to name the Backups that a pull request puts at stake, and to check a Restore that it adds.
+/// The rights to read Backups and Restores. A preview needs them to name the Backups that a pull
+/// request puts at risk, and to check a Restore that the pull request adds.
 const BACKUP_RULES: [ReadRule<'static>; 2] = [
     ReadRule {
         group: PXC_GROUP,
@@ -119,12 +121,14 @@ impl DeployedKinds {
         }
     }
 
-    /// Adds a set, if a preview reads its Applications from the API server.
+    /// Adds an `ApplicationSet` whose Applications Git does not fully show, if they may deploy this
+    /// repository. A preview then reads those Applications from the API server.
     #[doc(hidden)]
     pub fn add_unsettled_set(&mut self, set: &UnsettledSet) {
         let ObjectId { group, name, .. } = set.id();
         if set.may_have_root && parse_object_name("name", &name).is_ok() {
-            // A Role would need the namespace of Argo CD, which not every site has.
+            // Grant these rights cluster-wide. A Role would need the namespace of Argo CD, which
+            // not every site has.
             insert(&mut self.cluster_wide, &group, "applicationsets", &name);
             insert(&mut self.cluster_wide, "", "configmaps", "argocd-cm");
             self.unsettled_sets.insert(name);
@@ -197,7 +201,8 @@ impl DeployedKinds {
     }
 
     fn is_own_namespace(&self, name: &str) -> bool {
-        // Repositories also declare these namespaces, for example to label them.
+        // These namespaces never count as the repository's own, even if it declares them, for
+        // example to label them.
         let is_shared = ["default", "argocd", "flux-system"].contains(&name)
             || name.starts_with("kube-")
             || name.starts_with("openshift")

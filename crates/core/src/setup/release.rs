@@ -91,7 +91,7 @@ impl ReleaseUrl {
             Some(_) => return Ok(Self(text.trim_end_matches('/').to_owned())),
         };
 
-        // The URL is not quoted, because it may contain a password.
+        // The message leaves out the URL, because it may contain a password.
         Err(usage(format!("the release URL {problem}")).hint(Self::hint()))
     }
 

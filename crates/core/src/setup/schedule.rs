@@ -24,7 +24,8 @@ pub struct Interval {
 }
 
 impl Interval {
-    /// A drill takes several runs, so this sets how soon it continues.
+    /// The interval of the drill job. A drill takes several runs, so this sets how soon it
+    /// continues.
     pub const DRILL: Self = Self { minutes: 10 };
 
     /// Accepts minutes or hours, such as `15m` or `2h`. The hint names the nearest valid interval.

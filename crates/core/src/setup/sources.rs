@@ -1,4 +1,6 @@
-//! The possible sources of clusters that `init` shows, and those that it can settle without asking.
+//! The files and folders that `init` shows as possible sources of clusters. To *settle* a source is
+//! to add an entry to `leeward.yaml` that says how it is deployed. `init` does so without asking if
+//! a site shows the answer.
 
 use std::collections::BTreeMap;
 
@@ -14,7 +16,8 @@ use crate::suggestion::Hint;
 pub struct FoundSource {
     pub path: RepoPath,
     pub kind: SourceKind,
-    /// Whether an open incident, a controller or a script uses it, so that an answer cannot settle it.
+    /// Whether an open incident, a controller or a script uses the source. `init` then neither asks
+    /// about it nor settles it.
     pub is_in_use: bool,
 }
 
@@ -124,7 +127,8 @@ pub fn combine_provenances(from_git: Provenance, by_context: Vec<Provenance>) ->
 
 /// Returns the entries that record what the sites have shown, by the path of their source.
 pub fn declare_from_sites(sources: &[FoundSource]) -> BTreeMap<&RepoPath, Declaration> {
-    // If several files have the settings of one release, the others may be copies.
+    // Count the files that match each live release. If there are several, some may be copies, so
+    // none of them gets an entry.
     let mut claims: BTreeMap<&str, usize> = BTreeMap::new();
     for release in sources.iter().filter_map(FoundSource::live_release) {
         *claims.entry(&release.cluster_uid).or_default() += 1;

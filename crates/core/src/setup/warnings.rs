@@ -78,7 +78,8 @@ pub fn warn_plain_folders<'a>(roots: impl IntoIterator<Item = &'a RepoPath>) -> 
     (!folders.is_empty()).then(|| Finding::warn(ids::CLUSTER_LEFT_OUT, message))
 }
 
-/// Warns if a controller would take the files that leeward adds for manifests.
+/// Warns if a controller deploys the top folder of the repository as plain manifests. It would then
+/// try to apply the YAML files that leeward adds.
 pub fn warn_deployed_top_folder(deployed_roots: &[Root]) -> Option<Finding> {
     let is_plain_top =
         |root: &&Root| root.path == RepoPath::default() && root.kustomization.is_none();

@@ -190,8 +190,8 @@ impl Arguments {
         self
     }
 
-    /// Returns these flags of an API server, with a placeholder for `--context` if they have none. A
-    /// command that changes something must not depend on the current context.
+    /// Returns these flags, which select an API server, with a placeholder for `--context` if they
+    /// lack that flag. A command that changes something must not depend on the current context.
     pub(crate) fn or_any_context(&self) -> Self {
         if self.has_flag(Flag::CONTEXT) {
             return self.clone();

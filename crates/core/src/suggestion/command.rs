@@ -273,7 +273,7 @@ impl SuggestedCommand {
             Advance, Check, Init, Key, Plan, Preview, Propose, Rbac, Status, Verify, Withdraw,
         };
 
-        // The script follows the incidents in Git.
+        // `--delete-script` needs the repository, because it reads the incidents in Git.
         self.has_flag(Flag::DELETE_SCRIPT)
             || matches!(
                 self.program,
@@ -357,7 +357,9 @@ impl SuggestedCommand {
         line.join(" && ")
     }
 
-    /// Returns the preconditions of `commands`, after a check for the variables that none of them reads.
+    /// Returns the steps that run before `commands`: a check that their shell variables are set,
+    /// then their preconditions. The check skips the variables that a precondition reads, because
+    /// that precondition already fails without them.
     fn guards(commands: &[&Self]) -> Vec<String> {
         let preconditions: BTreeSet<&Self> = commands
             .iter()
@@ -396,7 +398,8 @@ impl SuggestedCommand {
 
 impl fmt::Display for SuggestedCommand {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        // A missing variable ends only its own part of a pipeline.
+        // In a pipeline, an unset variable stops only the command that reads it. So use `chain`,
+        // which checks all variables before anything runs.
         if self.input.is_some() || !self.preconditions.is_empty() {
             formatter.write_str(&Self::chain(&[self]))
         } else {

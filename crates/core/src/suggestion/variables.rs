@@ -1,7 +1,8 @@
 //! Lets a command take a value from shell variables, so that its text does not have the value.
 //!
-//! A *template* is literal text with variables in the syntax of Flux, such as `https://s3.${DOMAIN}`.
-//! The placeholder of a plugin counts as a variable too.
+//! A *template* is literal text with variables in the syntax of Flux, such as
+//! `https://s3.${DOMAIN}`. A placeholder of argocd-vault-plugin, such as `<path:kv/s3#url>`, counts
+//! as a variable too.
 
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
@@ -12,8 +13,9 @@ use super::quoted;
 
 /// The start of the variables that leeward names.
 pub(crate) const OWN_PREFIX: &str = "HIDDEN_";
-/// A shell or the copy script sets these, so a command could not tell that the user has not. The
-/// script's other variables are in lower case, or start with `FROM_`.
+/// The variable names that get `OWN_PREFIX` in a command. A shell or the copy script already sets
+/// them, so a command could not detect that the user has not provided a value. The script's other
+/// variables are in lower case, or start with `FROM_`.
 const RESERVED_NAMES: [&str; 12] = [
     "HOME", "HOST", "HOSTNAME", "IFS", "LANG", "PATH", "PWD", "SHELL", "TERM", "TO", "UID", "USER",
 ];

@@ -13,7 +13,8 @@ pub enum Encryption {
         metadata: Value,
         /// The recipients, the rule and the formats.
         flags: Vec<String>,
-        /// Serves a run that has a private key, but not the public key of every PGP recipient.
+        /// The method to try if `sops encrypt` fails. It helps a run that has a private key, but
+        /// not the public key of every PGP recipient.
         fallback: Option<Box<Self>>,
     },
     /// `sops set` replaces each value, which needs a private key.
@@ -25,7 +26,8 @@ pub enum Encryption {
     Seal {
         name: String,
         namespace: String,
-        /// `None` asks the controller that `flags` select.
+        /// The sealing certificate. With `None`, `kubeseal` fetches it from the controller that
+        /// `flags` select.
         certificate: Option<RepoPath>,
         flags: Vec<String>,
     },

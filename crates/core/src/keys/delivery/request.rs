@@ -101,8 +101,8 @@ impl DeliveryRequest<'_> {
         )
     }
 
-    /// Returns the command that fails if the key file is gone or empty. A pipeline would go on and
-    /// store an empty key.
+    /// Returns the command that fails if the key file is gone or empty. Without this check, the
+    /// shell pipeline would continue and store an empty key.
     pub(super) fn check_key_file(&self) -> String {
         format!("grep -q {SECRET_KEY} {}", quoted(self.key_file))
     }

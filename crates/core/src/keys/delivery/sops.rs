@@ -57,7 +57,8 @@ pub(super) fn update_manifest(
     if let Some(fields) = metadata.as_object_mut() {
         fields.remove("creationTimestamp");
     }
-    // The printed command cannot carry these, because `kubectl create secret` has no flag for them.
+    // If the Secret has labels or annotations, print the `sops set` commands instead. Replacing the
+    // file would lose them, because `kubectl create secret` has no flag for them.
     let mut steps = if metadata.get("labels").is_some() || metadata.get("annotations").is_some() {
         set
     } else {
@@ -160,7 +161,8 @@ fn set_values(
         let section = match section {
             Some(section) if is_in_new_key => section,
             Some(_) => return edit(file, &format!("the old `{field}` has to be removed")),
-            // The rules of the file may leave a new field unencrypted.
+            // Do not add a field with `sops set`, because the file's rules may leave it
+            // unencrypted.
             None if is_in_new_key => return edit(file, &format!("the file has no `{field}`")),
             None => continue,
         };

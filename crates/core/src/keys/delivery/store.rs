@@ -143,7 +143,7 @@ fn write_to_aws(aws: &Value, key: &str) -> Result<String, String> {
         );
     }
 
-    // The aws CLI would read the name from such a URL.
+    // The aws CLI would treat a name such as `file://…` as the place to read the real name from.
     if id.contains("://") {
         return Err("the name of the entry is a URL".to_owned());
     }

@@ -80,7 +80,8 @@ impl DiagnoseRun<'_> {
         })
     }
 
-    /// Skips a write probe that this run has made already, if a repair is left to try.
+    /// Returns the decision's next step. If that is a write probe that this run has already made,
+    /// returns the suggested repair instead, if there is one.
     fn next_step<'d>(&self, decision: &'d Decision) -> Cow<'d, NextStep> {
         match (&decision.next_step, &decision.repair) {
             (NextStep::Collect(Check::WriteProbe), Some(repair)) if self.probe.writes => {
@@ -143,7 +144,8 @@ impl DiagnoseRun<'_> {
         self.diagnose_with(&source)
     }
 
-    /// Replaces the file of the failing storage, because only the first one for a storage is read.
+    /// Repeats this run with a placeholder for a new key file. Drops the `--credentials` file of
+    /// the failing storage, because `diagnose` reads only the first file for each storage.
     fn rerun_with_keys(&self) -> SuggestedCommand {
         let other_files = self
             .probe
@@ -162,7 +164,9 @@ impl DiagnoseRun<'_> {
             return self.rerun();
         }
 
-        // `--cluster` alone uses the default context. If this run had nothing else, there is none.
+        // Ask for a context only where needed, because `--cluster` alone uses the default context.
+        // If this run had neither files nor a probe URL and still read no cluster, there is no
+        // default context.
         let had_nothing_else = !self.has_files && self.probe.url.is_none();
         let context = (self.clusters.is_empty() || had_nothing_else).then(|| placeholder("NAME"));
         self.diagnose_with(&Flag::CONTEXT.with_each(context))

@@ -132,7 +132,8 @@ impl<'a> IncidentProgress<'a> {
 
     /// Returns what a failback waits for, unless a backup shows that the original storage works.
     pub(crate) fn wait(&self) -> Option<Note<'_>> {
-        // After a damaged backup, the next step replaces it and is not the failback.
+        // If the newest backup on the original storage is damaged, the next step is a test backup
+        // that replaces it, not the failback. So no note is needed then.
         let is_waiting = self.lifecycle_step() == NextStep::AwaitOriginalStorage
             && !self.evidence.has_backup_on_original_storage
             && self.evidence.damaged_original_storage.is_none();
@@ -206,7 +207,8 @@ impl<'a> IncidentProgress<'a> {
 
     fn propose(&self, stage: Stage) -> Step<'a> {
         let mut keys = self.current_keys;
-        // Only keys show whether the binlogs can return to their original location.
+        // Read the Secrets if the binlogs still have to return. `propose` needs the storage's keys
+        // to check whether their original location can take them.
         keys.reads_secrets |= self.state.has_binlogs_to_return();
         let backup = self.evidence.confirmed_backup.clone();
 

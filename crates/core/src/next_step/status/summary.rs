@@ -67,7 +67,8 @@ pub fn list_commands<'a>(
     let mut commands = Vec::new();
     for row in rows {
         let command = match (&row.step, row.branch.as_deref()) {
-            // The later incident has its own command.
+            // Do not suggest `status` for a later incident that is already listed with its own
+            // command.
             (Some(Step::ShowStatus { incident }), _) if listed_ids.contains(incident) => None,
             (Some(Step::Propose(_)), Some(branch)) if proposals.contains_key(branch) => {
                 let is_first = seen_branches.insert(branch);

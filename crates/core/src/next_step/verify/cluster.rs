@@ -15,7 +15,7 @@ pub struct ClusterResult<'a> {
     pub state: IncidentState,
     /// The incident that a failback names. See [`lifecycle::first_in_chain`].
     pub first_incident_id: &'a str,
-    /// The storages that this failback returns to.
+    /// The storages that the failback of `first_incident_id` returns the backups to.
     pub first_storages: &'a [String],
     /// The incident that moved the backups away from the storage that the user named.
     pub incident_that_left_storage: Option<&'a str>,
@@ -119,7 +119,8 @@ impl ClusterResult<'_> {
                 let is_first_attempt = backup != BackupChoice::Test;
                 self.verdict.can_continue() && (is_first_attempt || self.has_transient_error)
             }
-            // The Backup that the user named proves nothing.
+            // A new test backup helps only if the check failed on a Backup that the user named,
+            // because that Backup proves nothing.
             Outcome::Failed => matches!(backup, BackupChoice::Named(_)),
             Outcome::Passed => false,
         };

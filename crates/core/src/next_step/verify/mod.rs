@@ -73,8 +73,9 @@ impl VerifyRun<'_> {
 
     /// Returns `None` if nothing is left to do or the user has to fix something first.
     pub(crate) fn decide(&self) -> Option<AfterVerify<'_>> {
-        // A cluster that only needs time is waited for, so that one proposal has all of them. One
-        // that has failed or cannot be read does not hold up the others.
+        // Suggest another `verify` while any cluster only needs more time, so that one proposal can
+        // cover all clusters. A cluster that has failed or cannot be read does not hold up the
+        // others.
         let pending = self.results.iter().filter(|result| !result.has_passed());
         let reruns = pending.filter_map(|result| result.rerun(self.backup, self.storage));
         if let Some(rerun) = reruns.min() {

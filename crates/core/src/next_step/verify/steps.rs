@@ -11,7 +11,8 @@ impl VerifyRun<'_> {
         match decision {
             AfterVerify::Rerun(rerun) => self.rerun(*rerun),
             AfterVerify::VerifyOthers(others) => self.verify_whole_incident(others),
-            // `propose` would refuse the failback until a backup has succeeded on that storage.
+            // Suggest `advance`, which tests the original storage first. `propose` would refuse the
+            // failback until a backup has succeeded there.
             AfterVerify::AwaitOriginalStorage(ready) if self.invocation.opens_pull_request => self
                 .with_access_to(ready)
                 .advance_command(self.keys.reads_secrets),
@@ -43,15 +44,17 @@ impl VerifyRun<'_> {
             _ => None,
         };
 
-        // Without a verdict, `propose` checks the Backup in the cluster instead of trusting its
-        // name. Only the Secrets show whether binlogs that a failback has held back can return.
+        // Leave out the access flags only if `propose` needs nothing from the cluster. Without a
+        // verdict file, it checks the Backup there instead of trusting its name. If a failback has
+        // left the binlogs on the target, it needs the Secrets to check whether they can return.
         let states = || ready.clusters.iter().map(|cluster| cluster.state);
         let has_verdict = matches!(proposal.proof, Some(BackupProof::VerdictFile(_)));
         if has_verdict && !states().any(|state| state.binlogs_remain_on_target) {
             return self.without_access().command(&Step::Propose(proposal));
         }
 
-        // The files belong to the server of the verified backup.
+        // The key file and the CA file are for the server of the verified backup. So pass them on
+        // only if the stage relies on that backup.
         proposal.keys = if needs_backup {
             self.keys
         } else {
@@ -61,7 +64,8 @@ impl VerifyRun<'_> {
         self.with_access_to(ready).command(&Step::Propose(proposal))
     }
 
-    /// Returns this run. Its access, keys and storage are in [`Invocation::verify_flags`].
+    /// Returns the verification that repeats this run. Its access, keys and storage are in
+    /// [`Invocation::verify_flags`].
     fn repetition(&self) -> Verification<'_> {
         Verification {
             incident: self.incident_id(),
@@ -86,9 +90,10 @@ impl VerifyRun<'_> {
     }
 
     fn verify_whole_incident(&self, others: &[&Incident]) -> SuggestedCommand {
-        // The manifest would be that of one cluster.
+        // Drop `--restore-manifest`, because its file holds the manifest of a single cluster.
         let mut left_out = vec![Flag::RESTORE_MANIFEST.name()];
-        // `--context` would leave out the clusters of other configured sites.
+        // Drop `--context` if `leeward.yaml` has the contexts, because the flag would leave out the
+        // clusters of the other sites.
         let are_configured = others.iter().all(|other| self.has_context(other));
         if self.fleet.config().has_own_contexts() && are_configured {
             left_out.push(Flag::CONTEXT.name());

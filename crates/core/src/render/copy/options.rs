@@ -14,8 +14,9 @@ use crate::model::container_options::{XBSTREAM, XTRABACKUP};
 use crate::redact::known_fields::has_only_plain_options;
 use crate::redact::{REDACTED, Redactor};
 
-/// The key of the mapping that replaces a secret or unknown string. The API server refuses a mapping
-/// there, so an incomplete manifest cannot start a restore, which would erase the database first.
+/// A secret or unknown string is written as the mapping `{FILL-IN: description}`. The API server
+/// refuses a mapping in place of a string. So an incomplete manifest cannot start a restore, which
+/// would erase the database first.
 const FILL_IN: &str = "FILL-IN";
 
 /// The variables that replace the arguments of the programs that process the data.
@@ -87,8 +88,8 @@ impl RestoreOptions {
         options
     }
 
-    /// Removes what the user would have to fill in. The arguments of a program go together, because
-    /// one can be the value of another.
+    /// Removes the settings that the user would have to fill in. If that applies to one argument of
+    /// a program, removes all its arguments, because one argument can be the value of another.
     pub(crate) fn remove_fill_ins(&mut self) {
         self.env.retain(|variable| !is_fill_in(variable));
         self.args

@@ -1,4 +1,5 @@
-//! Renders the shell script that deletes what a [`DeletionPlan`] releases. The user runs it, not leeward.
+//! Renders the shell script that deletes what a [`DeletionPlan`] *releases*, that is, allows to be
+//! deleted. The user runs it, not leeward.
 //!
 //! The script has no rules of its own. Before its first step, it runs the command that printed it, and
 //! continues only if the new script has the same digest.
@@ -126,9 +127,12 @@ impl DeletionScript<'_> {
         caveats
     }
 
-    /// The UIDs tell sites apart, and a Backup from a later one of the same name. The steps have variables
-    /// in place of secrets, so nobody can guess those from the digest. The caveats count too, because
-    /// the reader of the script has agreed only to those.
+    /// Returns the digest by which the script detects that the plan has changed.
+    ///
+    /// The digest covers the UIDs, which tell sites apart, and tell a Backup from a later one of
+    /// the same name. It covers the steps, which have variables in place of secrets, so nobody can
+    /// guess a secret from the digest. It also covers the caveats, because the user has agreed only
+    /// to the caveats in the printed script.
     fn digest(&self, steps: &[String]) -> String {
         let backups = self.plan.released().map(|(backup, _)| &backup.meta.uid);
         let uids = backups.chain([&self.cluster.meta.uid]);

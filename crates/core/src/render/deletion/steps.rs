@@ -9,7 +9,8 @@ use crate::model::backup::{BackupSpec, Storage};
 use crate::model::port_forward::ServicePort;
 use crate::suggestion::SuggestedCommand;
 
-/// What the steps need of the template. A script has only these functions, so that it stays short.
+/// Selects the shell functions of the template that the steps call. A script has only these
+/// functions, so that it stays short.
 #[derive(Default, Serialize)]
 #[expect(
     clippy::struct_excessive_bools,
@@ -53,7 +54,8 @@ impl Steps {
                     steps.commands.push(command);
                     continue;
                 }
-                // Only its Backup names the data of a backup, so the objects go first.
+                // Delete the data in the bucket before the Backup, because only the Backup records
+                // where that data is.
                 BackupData::Objects {
                     storage,
                     folder,
@@ -68,7 +70,8 @@ impl Steps {
             steps.commands.push(delete("delete_backup"));
         }
 
-        // The Backups on a target need its binlogs, so their deletion has to succeed first.
+        // Delete the binlogs last. The Backups on a target need its binlogs, so the deletion of
+        // those Backups has to succeed first.
         for storage in plan.released_binlogs() {
             steps.functions.deletes_binlogs = true;
             let (bucket, folder) = storage.binlog_folder();

@@ -7,12 +7,13 @@ use crate::model::backup::Storage;
 use crate::model::observed::BackupObject;
 use crate::suggestion::Flag;
 
-/// Backups of one storage with the same fate. The steps name each one that goes.
+/// Backups of one storage that are deleted, or kept, for the same reason. The summary abbreviates
+/// them, because the script's steps name each one that is deleted.
 struct Group<'a> {
     /// Backups with the same key share an entry.
     key: String,
     members: Vec<&'a BackupObject>,
-    /// The words for the newest member.
+    /// The text after the names that says what happens to the data, such as ", with the volume".
     remark: &'static str,
     reason: String,
 }
@@ -47,7 +48,7 @@ pub(super) fn summarize(script: &DeletionScript<'_>, steps: &Steps) -> Vec<Strin
         ));
     }
 
-    // The text of a server or a label must not end the comment.
+    // Replace line breaks, so that text from a server or a label cannot end the shell comment.
     let on_one_line =
         |line: &String| line.replace(|c: char| c.is_control() || c.is_whitespace(), " ");
     lines.iter().map(on_one_line).collect()
@@ -118,7 +119,8 @@ fn list_staying(script: &DeletionScript<'_>) -> Vec<String> {
     entries
 }
 
-/// Returns the same text for the backups of one schedule, although each has its own date.
+/// Returns the key by which backups with this reason to stay are grouped. Backups that one
+/// schedule's retention keeps share a key, although each has its own expiry date.
 fn kind_of(hold: &Hold) -> String {
     match hold {
         Hold::Retention(schedule, _) => schedule.clone(),

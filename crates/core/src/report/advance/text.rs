@@ -82,8 +82,9 @@ fn render(
     if report.state == AdvanceState::Idle {
         writer.sentence(&describe_idle(&idle, verdicts));
     }
-    // Other notes are details. But a request for approval must not claim more than was checked, and a
-    // deleted key is a change.
+    // Show the notes about keys even without `--details`, unlike other notes. A request for
+    // approval must not claim more than was checked, and the deletion of a key is a change that the
+    // user has to see.
     for finding in &report.findings {
         let is_shown = KEY_NOTES.contains(&finding.id.as_str());
         if finding.severity() == Some(Level::Note) && is_shown && !with_details {
@@ -171,12 +172,14 @@ fn write_verdicts(
     }
 }
 
-/// Describes the worst case among the clusters whose deadline runs. Times in their rows would keep equal
+/// Describes the earliest `since` and the oldest last backup among the verdicts that have a
+/// `since`. The times get a line of their own, because in the rows they would keep otherwise equal
 /// rows from being merged.
 fn describe_times(verdicts: &[&Protection], now: Timestamp) -> Option<String> {
     let timed = verdicts.iter().filter(|verdict| verdict.since.is_some());
     let since = format_time(timed.clone().filter_map(|verdict| verdict.since).min()?);
-    // Without any backup, the time is only that of the cluster's creation.
+    // Return `None` if one of these clusters has no backup at all (`None` is the minimum). Its
+    // `since` is then only the time at which the cluster was created.
     let last_backup_at = timed
         .clone()
         .map(|verdict| verdict.last_backup_at)
@@ -212,7 +215,8 @@ fn describe_idle(clusters: &[&ClusterProgress], verdicts: &[ClusterProtection]) 
     format!("{summary} Not read: {skipped} on other sites.")
 }
 
-/// Rows without a heading read as the details of the step above them.
+/// Returns whether the rows of the waiting clusters need a heading. Without one, they read as the
+/// details of the last step, which is right only if that step is about all of them.
 fn needs_heading(waiting: &[&ClusterProgress], last_step: Option<&AdvanceStep>) -> bool {
     let explained = last_step
         .filter(|step| step.kind != StepKind::BranchDeletion)
@@ -258,7 +262,8 @@ fn write_table(writer: &mut TextWriter, rows: &[Row<'_>], merges_rows: bool) {
 fn write_awaited_events(writer: &mut TextWriter, waiting: &[&ClusterProgress], with_details: bool) {
     let mut by_event: BTreeMap<&str, Vec<&ClusterProgress>> = BTreeMap::new();
     for cluster in waiting {
-        // These wait for the events of the other clusters, which are listed.
+        // Skip a cluster that only waits for other clusters, because their events are already
+        // listed.
         if cluster.progress.reason != Reason::OtherClusters
             && let Some(event) = &cluster.progress.waiting_for
         {

@@ -72,7 +72,8 @@ pub(super) fn render(report: &BackupVerificationReport, with_details: bool) -> S
     writer.finish()
 }
 
-/// The verdict covers only stored data, so it can pass after a night without a backup.
+/// Warns about the clusters whose latest backup has failed. The verdict covers only stored data, so
+/// it can pass despite such a failure.
 fn write_failed_backups(writer: &mut TextWriter, report: &BackupVerificationReport) {
     let clusters: Vec<String> = report
         .clusters

@@ -63,7 +63,7 @@ impl DeletionsReport {
             let on_unused = plan
                 .held()
                 .filter(|(backup, _)| !spec.uses(&backup.storage));
-            // A hold that needs an action comes first.
+            // A hold is the reason why a Backup stays. Prefer one that somebody has to act on.
             let first = on_unused.min_by_key(|(_, hold)| hold.is_expected());
             return Self {
                 deletions: Vec::new(),
@@ -91,7 +91,8 @@ impl DeletionsReport {
                 .collect(),
             test_backups: released.iter().all(|backup| backup.tested_change.is_some()),
             description: format!("{count} no longer needed ({data}{lost})"),
-            // A pipe would hide a failure of leeward.
+            // Store the script in a variable, because piping it to `sh` would hide a failure of
+            // leeward.
             command: format!(r#"script=$({script_command}) && sh -c "$script""#).into(),
             script_command: Some(script_command.into()),
         };

@@ -209,7 +209,8 @@ fn format_day(time: Timestamp) -> String {
     time.strftime("%Y-%m-%d").to_string()
 }
 
-/// Says how long to keep a Backup that the operator never deletes, if the review knows more than that.
+/// Says how long to keep a Backup that the operator never deletes, according to the review for
+/// `--delete-script`. Returns `None` if that verdict has no specific text.
 fn describe_verdict(verdict: &Verdict) -> Option<String> {
     Some(match verdict {
         Ok(_) => "--delete-script deletes it".to_owned(),

@@ -61,7 +61,8 @@ pub(super) fn describe_defects(clock: &RiskClock) -> Vec<(&'static str, String)>
     let broken = unusable.filter(|backup| !checked.is_damaged(&backup.name));
     let mut is_break_described = false;
     for located in checked.gaps() {
-        // Each gap that is not followed by a backup also follows the newest one.
+        // A gap is open if no backup has finished since it ended. It then also breaks the replay
+        // after the newest backup, so the row asks for a new full backup.
         let is_open = broken.is_some()
             && (clock.newest_backup.as_ref())
                 .is_some_and(|newest| newest.completed_at < located.gap.to);

@@ -256,7 +256,8 @@ fn headline(suspect: &SuspectReport) -> String {
     }
 }
 
-/// The headline names a job that is known. A probe has none.
+/// Says that the log does not show which job fails. Returns `None` if the job is known, because the
+/// headline names it, or if the evidence is only from a probe, which belongs to no job.
 fn describe_unknown_job(report: &DiagnosisReport) -> Option<&'static str> {
     let leading = &report.leading_suspect;
     let is_from_log = report.site.is_none()

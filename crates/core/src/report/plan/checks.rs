@@ -18,7 +18,8 @@ const PASSED: [(&str, &str); 3] = [
         "no running restore or backup is in the way",
     ),
 ];
-/// The ids of notes whose messages name an object. Each is its own phrase.
+/// The ids of notes whose messages name an object. The summary quotes such a message instead of
+/// using a fixed phrase.
 const QUOTED: [&str; 3] = [
     ids::SECRET_FOUND,
     ids::TARGET_CHECKED,
@@ -68,7 +69,8 @@ pub(in crate::report) fn is_summarized(finding: &Finding) -> bool {
         || (SKIPPED.iter().any(is_listed) && is_plain_note(finding))
 }
 
-/// A warning needs its full text, unless it is about a folder that leeward chose to be new.
+/// Returns whether a short phrase may replace the finding. That holds for notes. A warning needs
+/// its full text, except for the one about a binlog folder that leeward chose as a new one.
 fn is_plain_note(finding: &Finding) -> bool {
     finding.level == Level::Note || finding.id == ids::BINLOGS_NOT_DECLARED_EMPTY
 }
@@ -125,7 +127,8 @@ impl PlanReport {
             .collect()
     }
 
-    /// Returns a phrase for the assumed sources that no warning states.
+    /// Returns a phrase if a note says that leeward only assumes who deploys the files. An
+    /// assumption that is a warning needs no phrase, because it is shown in full.
     fn unproven_sources(&self) -> Option<String> {
         let is_assumption = |finding: &Finding| {
             finding.level == Level::Note && ASSUMPTION_IDS.contains(&finding.id)

@@ -76,7 +76,7 @@ impl PlanReport {
 /// Redacts a finding, and drops a hint with flags, because those belong to `preview`.
 fn adapt_finding(finding: &Finding) -> Finding {
     Finding {
-        // A proposal has no flag that names the controller.
+        // Make this warning a note. It asks for `--controller`, which `propose` does not have.
         level: if finding.id == ids::CONTROLLER_UNKNOWN {
             Level::Note
         } else {

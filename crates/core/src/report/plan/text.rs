@@ -50,8 +50,9 @@ fn render(report: &PlanReport, with_details: bool) -> StyledText {
     }
 
     let mut writer = TextWriter::default();
-    // A surprise in the live cluster matters more than anything that was planned. No number of
-    // subjects is "all", so each warning names its own.
+    // Write the warnings about the live cluster first, because they matter more than anything that
+    // was planned. With `usize::MAX` as the number of subjects, each warning names its subjects and
+    // never says "(all)".
     writer.important_findings(
         usize::MAX,
         (report.live_warnings.iter()).map(|warning| {

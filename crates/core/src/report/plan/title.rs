@@ -44,7 +44,8 @@ pub(in crate::report) enum Effect {
 impl PlanReport {
     /// Returns, for example, `Fail over backups of 2 clusters to minio-b`.
     pub fn title(&self) -> String {
-        // A reviewer has not typed the selection, and other sites may have the same name.
+        // Name a single cluster together with its context. A reviewer does not know which cluster
+        // was selected, and other sites may have a cluster of the same name.
         let clusters = match self.clusters.as_slice() {
             [ClusterReport { outcome, .. }] => (outcome.context.as_ref())
                 .map(|context| format!("{context} {}", outcome.id.namespaced_name())),
@@ -127,7 +128,8 @@ impl PlanReport {
         }
     }
 
-    /// `from` follows the clusters in the titles of plans that move backups.
+    /// Returns the title. If the plan moves backups, `from` is inserted after `clusters`. It is
+    /// empty or a text such as " from minio-a".
     fn describe_effect(&self, clusters: &str, from: &str) -> String {
         let Self {
             storage, target, ..

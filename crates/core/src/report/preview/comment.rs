@@ -32,7 +32,7 @@ pub(super) fn render(report: &PreviewReport, max_bytes: usize) -> String {
     let problems = problems::list(report);
     let (unchecked, warnings): (Vec<&Problem>, Vec<&Problem>) =
         (problems.iter()).partition(|problem| problem.rank == Rank::Unchecked);
-    // The heading names the only cluster.
+    // If there is only one cluster, the comment's heading names it, so the items need not.
     let implied = match report.clusters().collect::<Vec<_>>().as_slice() {
         [(root, only)] => format!("{} {}", only.id.kind, report.object_name(root, only)),
         _ => WHOLE_RUN.to_owned(),

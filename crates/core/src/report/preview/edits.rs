@@ -51,7 +51,7 @@ pub(super) fn from_object(object: &ObjectPreview) -> Vec<Edit> {
     };
 
     let mut edits = Vec::new();
-    // The heading of a section has the name.
+    // Skip the object's name, because the heading of its section shows it.
     for change in changes
         .iter()
         .filter(|change| change.pointer != NAME_POINTER)
@@ -76,7 +76,8 @@ struct Collector<'a> {
 impl Collector<'_> {
     fn add_change(&mut self, change: &FieldChange) {
         let (before, after) = (change.before.as_ref(), change.after.as_ref());
-        // Each part of a new object gets its own path, which tells its backup settings apart.
+        // Split a new object, or its new `spec`, into fields. Each gets its own path, so that
+        // `push` can recognize the backup settings.
         if let ("" | "spec", None, Some(Value::Object(fields))) = (&*change.path, before, after) {
             for (field, value) in fields {
                 self.add_whole(&join(&change.path, field), Sign::Added, value);
@@ -87,7 +88,8 @@ impl Collector<'_> {
         let count = self.edits.len();
         self.compare(&change.path, before, after);
         if self.edits.len() == count {
-            // Redaction has made both sides equal.
+            // The field changes, but redaction has made both sides equal. Still show that it
+            // changes.
             let (before, after) = ("(hidden)".to_owned(), "(hidden)".to_owned());
             self.push(&change.path, EditKind::Replace { before, after });
         }

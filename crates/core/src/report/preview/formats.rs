@@ -37,7 +37,8 @@ impl Report for PreviewReport {
             .filter_map(|root| root.context.as_ref())
             .collect();
         let site = match Vec::from_iter(contexts).as_slice() {
-            // The heading says that the cluster was not read, or that nothing changes.
+            // Name no site. The heading already says that the cluster was not read, or that nothing
+            // changes.
             [] if self.roots.iter().all(|root| root.is_git_only) => String::new(),
             [] => self.live_source.clone(),
             [only] => format!("context {only}"),

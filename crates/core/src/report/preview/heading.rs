@@ -11,7 +11,8 @@ use crate::report::phrases::pluralize;
 
 /// The most effects that the line names. The warnings have all of them.
 const MAX_EFFECTS: usize = 2;
-/// The warnings that say that a part of the change, which may have a database, was not compared.
+/// The warnings that mean that a part of the change was not compared. That part may contain a
+/// database cluster, so the heading must not call the change harmless.
 const BLIND_SPOTS: [&str; 7] = [
     ids::OWNER_LEAVES,
     ids::PATHS_ODD,
@@ -23,7 +24,7 @@ const BLIND_SPOTS: [&str; 7] = [
 ];
 
 impl PreviewReport {
-    /// `summary` has the counts to show.
+    /// Returns the first line of the preview, with the counts in `summary`.
     pub(super) fn heading_with(&self, summary: PreviewSummary) -> String {
         if let Some(heading) = self.failure_heading().or_else(|| restores::heading(self)) {
             return heading;

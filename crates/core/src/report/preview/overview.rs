@@ -60,7 +60,8 @@ pub(super) fn render(report: &PreviewReport) -> StyledText {
 
 /// Writes the warnings and the failed reads.
 fn write_problems(writer: &mut TextWriter, report: &PreviewReport, object_count: usize) {
-    // An error that an object shares with its root must not count as one of all objects.
+    // A count of 0 turns off the suffix "(all)". A root with an error counts as a subject too, so
+    // an error could otherwise seem to affect all objects.
     let has_root_error = report.roots.iter().any(|root| root.read_error.is_some());
     let subject_count = if has_root_error { 0 } else { object_count };
 
@@ -190,7 +191,8 @@ fn edit_lines(edit: &Edit, previous: Option<&Edit>, notation: Notation) -> Vec<(
     }
 }
 
-/// Redacts first, because a URL that is cut off inside its password is not recognized.
+/// Truncates a long line. Redacts it first, because the redaction would not recognize a URL that is
+/// cut off inside its password.
 fn shorten(line: &str) -> String {
     let line = redact::redact_url_credentials(line);
     match line.char_indices().nth(MAX_OTHER_CHARS) {

@@ -9,6 +9,7 @@ use crate::model::object::ObjectId;
 use crate::preview::BackupEffect;
 use crate::report::finding::{FindingReport, WHOLE_RUN};
 
+/// The importance of a problem. The variants are in the order in which problems are shown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Rank {
     /// It explains a heading such as "Does not build".

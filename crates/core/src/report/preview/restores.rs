@@ -9,6 +9,7 @@ use crate::report::phrases::abbreviate_list;
 use crate::report::writer::{INDENT, TextWriter};
 use crate::suggestion::Hint;
 
+/// The findings that mean that a Restore is likely to fail.
 const FAILURES: [&str; 5] = [
     ids::RESTORE_FAILS,
     ids::RESTORE_TARGET_MISSED,

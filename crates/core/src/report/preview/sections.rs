@@ -28,8 +28,9 @@ pub(super) struct SectionKey<'a> {
     pub(super) is_from_chart: bool,
 }
 
-/// Returns, for each kind and action, the edits of all its objects, then the remaining ones.
-/// Objects with equal edits share a section.
+/// Groups the objects by kind and action. Each group starts with a section for the edits that all
+/// its objects share, if there are any. Sections for the remaining edits follow, and objects whose
+/// remaining edits are equal share one.
 pub(super) fn group<'a>(
     objects: impl Iterator<Item = (&'a str, &'a ObjectPreview)>,
 ) -> Vec<Section<'a>> {

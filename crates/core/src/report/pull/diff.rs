@@ -47,7 +47,8 @@ impl Diffs {
             let is_live = cluster.live.is_some();
             let label = cluster.plain_label();
 
-            // A manual change in one cluster must not keep it from sharing the intended diff.
+            // Compare `spec.backup` separately from the other fields. A cluster with a manual
+            // change elsewhere can then still share the intended diff with the other clusters.
             let mut backup = DiffWriter::default();
             backup.compare(&[], &take_backup(&mut before), &take_backup(&mut after));
             let mut other = DiffWriter::default();

@@ -1,5 +1,6 @@
-//! The findings that only the run that proposed a change can make, because they come from its
-//! diagnosis and its probes. The description keeps them in a hidden comment for later refreshes.
+//! Saves the findings from a diagnosis and from probes in a hidden comment of a pull request's
+//! description. Only the run that proposed the change has these findings, so a later run that
+//! refreshes the description reads them from there.
 //!
 //! People can edit that comment, so its texts are escaped like any other when they are shown again.
 
@@ -129,7 +130,7 @@ impl SavedEvidence {
 
 impl SavedFinding {
     fn new(finding: &Finding) -> Self {
-        // Each hint becomes advice that the description shows in the same words.
+        // Save each hint as text, in the words that the description uses for it.
         let to_advice = |hint: &Hint| match hint {
             Hint::Command(command) => format!("`{}`", command.clone().without(&LOCAL_FLAGS)),
             Hint::Flags(_) => format!("propose again with `{hint}`"),

@@ -60,7 +60,8 @@ impl PlanReport {
                 names => format!("{message} ({})", abbreviate_list(names)),
             };
 
-            // Flags work only with the command that made the plan.
+            // Drop the hints that are only flags, because those work only with the command that
+            // made the plan.
             let hints = members.iter().map(|(_, finding)| {
                 let hint = finding.hint.as_ref();
                 (
@@ -100,7 +101,7 @@ fn list_findings(report: &PlanReport) -> impl Iterator<Item = (&str, &Finding)> 
 #[derive(Default)]
 pub(super) struct SortedFindings {
     alert: Vec<String>,
-    /// The first few of the assumed sources.
+    /// The first few findings that say that leeward only assumes which files deploy a cluster.
     assumptions: Vec<String>,
     assumption_count: usize,
     consequences: Vec<String>,
@@ -256,7 +257,8 @@ fn describe(members: &[(&str, &Finding)], labels: &BTreeMap<&str, String>) -> St
             .iter()
             .map(|subject| label(subject, labels))
             .collect();
-        // The subjects are not all clusters, so no total applies.
+        // The finding is not about every cluster. With `usize::MAX` as the total, the text never
+        // says "all N clusters".
         text = format!("{}: {text}", name_clusters(&names, usize::MAX));
     }
 
@@ -304,7 +306,8 @@ pub(in crate::report) fn describe_hint(hint: &Hint) -> Option<String> {
         Hint::Flags(_) => {
             whole_code(&hint.to_string()).map(|flags| format!("propose again with {flags}"))
         }
-        // Advice is a phrase with names in backticks, or else may be a setting or a shell line.
+        // Advice with backticks is one of leeward's sentences. Any other text may be a setting or a
+        // shell line, so it is shown literally and never truncated.
         Hint::Advice(text) if text.contains('`') => Some(prose(text)),
         Hint::Advice(text) | Hint::RepositoryScript(text) => {
             whole_code(text).map(|_| literal(text))

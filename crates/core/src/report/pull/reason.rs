@@ -133,7 +133,8 @@ fn leaves_volumes(report: &PlanReport) -> bool {
         .is_some_and(|incident| incident.affected.endpoint.starts_with("filesystem:"))
 }
 
-/// Names the cluster that has gone longest without a backup, if that is known for all.
+/// Returns a sentence with the time of the last successful backup, or with the range of those times
+/// if the clusters differ. Returns `None` unless the time is known for every cluster.
 fn describe_last_backup(report: &PlanReport) -> Option<String> {
     let times: Vec<_> = (report.clusters.iter())
         .map(|cluster| cluster.outcome.last_backup_at)

@@ -14,7 +14,8 @@ use crate::report::phrases::group_by_ordered_key;
 use crate::report::{FindingReport, escaped};
 use crate::suggestion::Hint;
 
-/// The clusters after this many start collapsed.
+/// With more clusters than this, only the first ones start expanded, and only if they have a
+/// problem.
 const MAX_EXPANDED: usize = 10;
 
 #[derive(Serialize)]

@@ -25,7 +25,9 @@ pub(super) fn render_run(checked_at: Timestamp, clusters: &[ClusterReadiness]) -
     gauges.iter().map(ToString::to_string).collect()
 }
 
-/// Without the keys of the storages, a healthy cluster has no answer, but its Backups were checked.
+/// Returns whether a cluster counts for `leeward_checked_clusters`. A known backup is enough:
+/// without the keys of the storages, a healthy cluster is neither ready nor not ready, although its
+/// Backups were checked.
 fn is_checked(cluster: &ClusterReadiness) -> bool {
     let is_answer = |state| matches!(state, Readiness::Ready | Readiness::NotReady);
     cluster.last_backup_at().is_some() || is_answer(cluster.restore) || is_answer(cluster.failover)

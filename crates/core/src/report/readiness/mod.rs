@@ -169,7 +169,7 @@ impl ReadinessReport {
     }
 }
 
-/// Messages can quote a URL from the repository.
+/// Hides the credentials in URLs, because a message can quote a URL from the repository.
 fn redact(message: &mut String, hint: &mut Option<Hint>) {
     *message = redact_url_credentials(message);
     *hint = hint

@@ -15,7 +15,7 @@ pub(super) struct ResultGroup<'a> {
     checks: BTreeSet<CheckKind>,
     /// The indices of the clusters that have the result.
     pub(super) clusters: BTreeSet<usize>,
-    /// Commands differ from cluster to cluster.
+    /// The distinct hints. There can be several, because commands differ from cluster to cluster.
     pub(super) hints: BTreeSet<&'a Hint>,
 }
 

@@ -72,7 +72,8 @@ impl Chart {
                 )],
             });
         }
-        // An empty lane would claim that nothing can be restored, even if nothing was checked.
+        // Drop empty lanes. One would suggest that nothing can be restored, even if nothing was
+        // checked.
         lanes.retain(|lane| !lane.events.is_empty());
 
         let events = lanes.iter().flat_map(|lane| &lane.events);

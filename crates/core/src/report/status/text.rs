@@ -54,7 +54,7 @@ pub(super) fn render(report: &StatusReport, with_details: bool) -> StyledText {
             .for_each(|entry| write_details(&mut writer, entry));
         writer.findings(report.findings.iter().cloned());
 
-        // The commands that several clusters share are in no entry.
+        // End with the commands that no entry above has shown: those that several clusters share.
         let entries = report.incidents.iter();
         let listed: BTreeSet<_> = entries.filter_map(|entry| entry.next.as_ref()).collect();
         let commands = report.next_commands.iter();
@@ -212,7 +212,8 @@ fn write_table(writer: &mut TextWriter, entries: &[IncidentStatus]) {
         }
     }
 
-    // The forge may not have been asked, so an empty column would wrongly say that there is none.
+    // Leave out the last column if no pull request is known. The forge may not have been asked, so
+    // an empty column would wrongly say that there is no pull request.
     let has_pull_requests = (entries.iter()).any(|entry| entry.latest_pull_request().is_some());
     let column_count = HEADERS.len() - usize::from(!has_pull_requests);
     for row in &mut rows {
