@@ -89,7 +89,8 @@ impl ChartRenderer {
         for (file, fields) in read_kustomizations(files, root)? {
             let checked = check_charts(&file.parent(), &fields);
             charts.extend(checked.with_context(|| format!("failed to read `{file}`"))?);
-            // YAML parsers disagree about merge keys. As JSON, the file says only what was checked.
+            // Rewrite the file as JSON, so that kustomize reads exactly the fields that were
+            // checked. YAML parsers disagree about merge keys.
             export.replace(&file, &Value::Object(fields))?;
         }
 
@@ -179,7 +180,7 @@ pub(super) fn without_charts<'a>(files: &'a dyn Files, root: &RepoPath) -> Optio
     for (file, mut fields) in read_kustomizations(files, root).ok()? {
         if fields.remove("helmCharts").is_some() {
             fields.remove("helmGlobals");
-            // kustomize rejects a file without fields.
+            // Make sure that a field remains, because kustomize rejects a file without fields.
             fields
                 .entry("resources")
                 .or_insert(Value::Array(Vec::new()));
@@ -222,7 +223,8 @@ fn read_kustomizations(
             .flatten()
             .filter_map(Value::as_str);
         for entry in entries {
-            // With `/..`, even a text of several lines can be the path of a folder.
+            // An entry of several lines is inline YAML, unless it contains `/..`. That removes the
+            // preceding path component with its line breaks, so the entry can still name a folder.
             let is_inline_yaml = entry.contains('\n') && !entry.contains("/..");
             if !is_inline_yaml {
                 pending.push(folder.join(entry)?);
@@ -233,7 +235,8 @@ fn read_kustomizations(
     Ok(kustomizations)
 }
 
-/// kustomize reads its file with the same library as Helm, so `off` in `valuesInline` is a boolean.
+/// Parses a kustomization by the rules for Helm values. kustomize reads the file with the same
+/// library as Helm, so `off` in `valuesInline` is a boolean.
 fn parse_fields(bytes: &[u8]) -> Result<Map<String, Value>, Failure> {
     let text = encoding::text(bytes).map_err(refused)?;
     match yaml::parse_helm_values(&text)?.into_iter().next() {

@@ -173,7 +173,8 @@ impl Builder {
         self.usage().roots_without_charts.contains(root)
     }
 
-    /// Only plans build a part of a root, and they leave out its charts.
+    /// Returns the renderer if this task renders `helmCharts`. A partial build never does: only
+    /// plans use partial builds, and plans leave out the charts of a root.
     fn chart_renderer(&self, task: &BuildTask) -> Option<&ChartRenderer> {
         self.charts.get().filter(|_| task.extent == Extent::Whole)
     }
@@ -319,7 +320,8 @@ impl Builder {
         built.with_context(|| format!("failed to build `{root}`"))
     }
 
-    /// Builds without network access, so it fails at the first remote.
+    /// Builds without fetching remote bases or remote files, so the build fails at the first one.
+    /// If the build fails and `may_omit_charts` is set, tries again without the `helmCharts`.
     fn build_local(&self, task: &BuildTask) -> anyhow::Result<BuildOutput> {
         let result = self.build_as_chosen(task);
         if result.is_ok() || !self.may_omit_charts || self.charts.get().is_some() {
@@ -337,7 +339,8 @@ impl Builder {
                 self.usage().roots_without_charts.insert(task.root.clone());
                 Ok(built)
             }
-            // Any cluster comes from a chart.
+            // The other resources have no cluster, so the root can only have one in a chart. Report
+            // the error of the first build.
             Ok(_) => result,
             Err(error) => {
                 let mut failure = to_failure(&error);

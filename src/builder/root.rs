@@ -107,10 +107,11 @@ impl Builder {
         self.build_prepared(&prepared, &root.path, Restrictor::None, Extent::Whole)
     }
 
-    /// Returns the objects that Flux's build of a whole plain folder has for `own`, a part of it.
+    /// Builds a whole plain folder as Flux does, and returns the objects that come from `own`.
+    /// `own` lists some of the folder's manifests or subfolders, which the other parts may affect.
     ///
-    /// Returns `None` if the part can be built alone, or if the whole folder does not build. A broken
-    /// part then fails on its own, and does not hide the others.
+    /// Returns `None` if `own` can be built alone, or if the whole folder does not build. The
+    /// caller then builds `own` alone, so that one broken part does not hide the others.
     pub(crate) fn build_in_whole_folder(
         &self,
         files: &dyn Files,
@@ -150,6 +151,7 @@ impl Builder {
 
         let fork = self.fork_for_same_commit();
         let built = fork.build(files, folder, restrictor, extent);
+        // The build ran in another folder, but callers look up omitted charts by `root`.
         if fork.usage().roots_without_charts.remove(folder) {
             fork.usage().roots_without_charts.insert(root.clone());
         }
@@ -188,8 +190,9 @@ fn retain_objects(mut built: BuildOutput, is_kept: impl Fn(&Object) -> bool) -> 
     built
 }
 
-/// Returns the error of the kustomization alone if it has one, because that names the lines of the
-/// user's file. Otherwise, the owner's settings have caused `error`.
+/// Explains a failed build with the owner's settings. If the kustomization also fails without those
+/// settings, returns that error, because it names the lines of the user's file. Otherwise, reports
+/// that the owner's settings have caused `error`.
 fn explain_failure(
     error: anyhow::Error,
     root: &Root,

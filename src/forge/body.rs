@@ -24,10 +24,11 @@ const DIGEST_BYTES: usize = 6;
 struct Digests {
     title: String,
     text: String,
-    /// Reviews are requested only when this changes, so a reviewer whom a user removed is not added
-    /// again.
+    /// The digest of the list of reviewers. Reviews are requested only when it changes, so a
+    /// reviewer whom a user removed is not added again.
     reviewers: String,
-    /// Earlier releases did not record the plan.
+    /// The digest of the plan's identity. It is missing if the marker has no plan, or in a
+    /// description that an earlier release wrote.
     plan: Option<String>,
 }
 

@@ -117,8 +117,9 @@ impl Project {
 
     /// Returns whether the `forge` of `leeward.yaml` describes the host of `remote`.
     ///
-    /// Every clone has the setting, also that of a mirror on another forge, which must not receive
-    /// the token. So it holds only for the host of the default remote, and never for a public forge.
+    /// Every clone has this setting, including a clone of a mirror on another forge, which must not
+    /// receive the token. So the setting applies only to the host of the default remote, and never
+    /// to a public forge.
     pub fn accepts_configured_kind(remote: &str, default_remote: &str) -> bool {
         let Some(host) = remote_host(remote) else {
             return false;

@@ -143,8 +143,9 @@ impl Api for GitLab {
         update_merge_request(client, pull.number, &json!({"reviewer_ids": ids}))
     }
 
-    /// The REST API cannot repeat a request, so this sends a quick action. A user can approve without
-    /// being a reviewer.
+    /// The REST API cannot request a review again, so this posts the quick action
+    /// `/request_review`. It names the approvers too, because a user can approve without being a
+    /// reviewer.
     fn request_reviews_again(&self, client: &ProjectClient, number: u64) -> Result<(), ApiError> {
         let reviewers = client.list(&format!("merge_requests/{number}/reviewers"), &[])?;
         let approvals = client.get(&format!("merge_requests/{number}/approvals"))?;

@@ -1,7 +1,8 @@
 //! Finds out whether the token may open a pull request, with read-only requests.
 //!
-//! That takes a project that accepts pull requests, a user with write access, and a token whose
-//! scopes include it. Each forge reveals the scopes in its own way, and not for every kind of token.
+//! Opening one requires a project that accepts pull requests, a user with write access, and a token
+//! whose scopes allow writing. Each forge reveals the scopes in its own way, and not for every kind
+//! of token.
 
 use jiff::Timestamp;
 use serde_json::Value;
@@ -24,7 +25,7 @@ pub(crate) enum PullRequestPermission {
     Denied(Failure),
     /// The token belongs to one job or app, so `advance` may have other rights.
     PerJob,
-    /// Only a write would show it, for this reason.
+    /// Only a write request could show whether the token has the permission. The text says why.
     Unknown(&'static str),
 }
 
@@ -57,7 +58,8 @@ impl Forge {
             .get_with_token_headers(&self.client.api_path)?;
         self.token_expiry
             .set(headers.expiry.as_deref().and_then(parse_github_time));
-        // Any other JSON would look like a project without restrictions.
+        // Require the `id` of a project. Any other JSON would pass the checks below, as if it were
+        // a project without restrictions.
         if !project["id"].is_u64() {
             let message = format!(
                 "the response of `{}` for `{}` is not a repository",
@@ -129,14 +131,16 @@ impl Forge {
             return Err(denied("the token lacks the scope `api`"));
         }
 
-        // An administrator can have access without a role in the project.
+        // Without a role in the project, the result is unknown and not a denial, because an
+        // administrator has access anyway.
         if has_scope("api") && gitlab_access_level(project).is_some() {
             return Ok(PullRequestPermission::Granted);
         }
         Ok(unknown)
     }
 
-    /// Gitea's API does not list the scopes, but a push needs the same one as a pull request.
+    /// Tests whether the token may push over HTTP. Gitea's API does not list the scopes of a token,
+    /// but a push needs the same scope as a pull request.
     fn check_gitea_scopes(&self) -> Result<PullRequestPermission, ApiError> {
         // The API root is `api/v1/` below the server's URL.
         let repository = format!("../../{}.git", self.project.path);

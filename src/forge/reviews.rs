@@ -7,7 +7,7 @@ use super::find::missing_names;
 use super::{Forge, ForgeKind, PullRequest, PullRequestSpec};
 use crate::failure::Failure;
 
-/// The token of a job cannot read teams.
+/// The hint for a failed request to a team on GitHub. The token of a CI job cannot read teams.
 const TEAM_HINT: &str = "check the name of the team, and use a token with the organization's permission \"Members: read\"";
 
 impl Forge {
@@ -20,7 +20,8 @@ impl Forge {
         let mut reviewers = missing_names(&spec.reviewers, &pull.reviewers);
         reviewers.retain(|name| !pull.author.name.eq_ignore_ascii_case(name));
 
-        // A forge refuses the whole request if it cannot ask one of its reviewers.
+        // Send one request per reviewer, because a forge refuses the whole request if it cannot ask
+        // one of the reviewers.
         let mut warnings = Vec::new();
         for reviewer in reviewers {
             let names = std::slice::from_ref(&reviewer);

@@ -81,8 +81,9 @@ fn token_variables(project: &Project, environment: &ForgeEnvironment) -> Vec<&'s
     }
 }
 
-/// Returns whether the token in `variable` may go to `host`. The first variable that is set among
-/// those that describe its server decides. If none is, nothing speaks against the host.
+/// Returns whether the token in `variable` may be sent to `host`. Each token has a list of
+/// variables that can name its server, and the first one that is set has to name `host`. If none of
+/// them is set, the token may be sent.
 fn is_meant_for(variable: &str, host: &str, environment: &ForgeEnvironment) -> bool {
     let server_variables: &[&str] = match variable {
         "GITLAB_TOKEN" => &["GITLAB_HOST", "CI_SERVER_URL", "CI_API_V4_URL"],
@@ -99,8 +100,8 @@ fn is_meant_for(variable: &str, host: &str, environment: &ForgeEnvironment) -> b
         .is_none_or(|name| environment.names_host(name, host))
 }
 
-/// Returns whether `GH_HOST` names a self-hosted server that has a token of its own. As for `gh`, it
-/// then says nothing about the general variables.
+/// Returns whether `GH_HOST` names a self-hosted server and an enterprise token is set. As in the
+/// `gh` CLI, `GH_HOST` then does not say which server `GH_TOKEN` and `GITHUB_TOKEN` are for.
 fn has_enterprise_login(environment: &ForgeEnvironment) -> bool {
     let is_self_hosted = environment
         .url("GH_HOST")
@@ -111,7 +112,9 @@ fn has_enterprise_login(environment: &ForgeEnvironment) -> bool {
             .any(|name| environment.token(name).is_some())
 }
 
-/// The hint sets a token too. Naming the host alone would send it the other server's token.
+/// Returns the error for a token that is meant for another server. The hint sets both the host and
+/// a token. If the user changed only the host variable, this host would get the other server's
+/// token.
 fn foreign_token_error(project: &Project) -> Failure {
     let host = project.web_host();
     let server = match project.kind {

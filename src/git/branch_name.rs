@@ -1,7 +1,9 @@
 //! The names of leeward's branches, which have the form `leeward/<incident>/<stage>`.
 
-/// Has the form of a proposal, so that the same rules apply, but no incident can have so long an
-/// id. The name is fixed, because a forge may forbid deleting a branch that has a rule.
+/// The branch for test pushes. Its name has the form of a proposal branch, so that the forge
+/// applies the same branch rules. It cannot collide with a real proposal, because no incident can
+/// have so long an id. The name is fixed, because a forge may forbid deleting a branch that has a
+/// rule, and later probes can then reuse the branch.
 pub(crate) const PROBE_BRANCH: &str = "leeward/write-probe-of-branch-rules/protect";
 
 pub(super) fn is_proposal_branch(branch: &str) -> bool {

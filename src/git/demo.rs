@@ -1,5 +1,5 @@
-//! Creates and updates the repository of `leeward demo`. This is the only Git code that writes to a
-//! work tree.
+//! Creates the repository of `leeward demo`. Apart from `fast_forward` in `compat`, this is the
+//! only Git code that writes to a work tree.
 
 use std::collections::BTreeMap;
 use std::path::Path;

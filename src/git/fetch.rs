@@ -223,10 +223,11 @@ impl Remote<'_> {
         Ok(base.or(default_branch))
     }
 
-    /// Fetches every branch without changing a reference, and returns the tips of one moment.
+    /// Fetches the commits of every branch without changing a reference. Returns the tips that the
+    /// branches had when the remote listed them.
     ///
     /// # Errors
-    /// Fails unless this repository then has all of them.
+    /// Fails if one of those tips is still missing from this repository after the fetch.
     pub(crate) fn fetch_all_tips(&self) -> anyhow::Result<Vec<Commit>> {
         let mut tips = Vec::new();
         for remote in BTreeSet::from([&self.name, &self.push_remote_name]) {

@@ -200,7 +200,8 @@ impl Repository {
                     branches.push(reference[prefix.len()..].to_owned());
                 }
             }
-            // Among several branches, only the user knows the base.
+            // If several branches contain the recorded commit, any of them could be the base, so
+            // return `None`.
             if !branches.is_empty() {
                 return Ok(branches.pop().filter(|_| branches.is_empty()));
             }

@@ -1,4 +1,5 @@
-//! Computes the result of merging a pull request, for a preview. No branch gets it.
+//! Computes the result of merging a pull request, for a preview. No branch is moved to the
+//! resulting commit.
 
 use super::commit_info::Commit;
 use super::diff::path_text;

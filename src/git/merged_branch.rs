@@ -33,6 +33,7 @@ impl Repository {
             return Ok(false);
         }
 
+        // A tree has the branch's changes if merging them into it would change nothing.
         let has_changes = |tree: &Tree<'_>| -> anyhow::Result<bool> {
             for (path, change) in &changes {
                 let name = path_text(path);
@@ -46,7 +47,8 @@ impl Repository {
             Ok(true)
         };
 
-        // Later stages edit the same files, so the newest commit of the base does not tell.
+        // Look for any commit of the base that has the branch's changes, oldest first. Checking
+        // only the newest commit is not enough, because later stages edit the same files.
         let mut trees = Vec::new();
         for commit in self.walk_commits(base, &[tip])? {
             trees.push(commit?.tree_id());
@@ -59,8 +61,9 @@ impl Repository {
         Ok(false)
     }
 
-    /// Returns whether the newest commits of a branch cancel each other out. The files of the base
-    /// cannot show whether those were merged.
+    /// Returns whether `tip` has the same files as an earlier commit of the branch. The commits in
+    /// between then cancel each other out, so the files of the base cannot show whether they were
+    /// merged.
     fn repeats_earlier_tree(&self, tip: Oid, base: Oid) -> anyhow::Result<bool> {
         let tree = self.commit_info(tip)?.tree_id;
         for commit in self.walk_commits(tip, &[base])? {

@@ -30,7 +30,8 @@ pub struct Repository {
     pub(super) blobs: BlobCache,
     pub(super) folders: FolderCache,
     pub(super) commits: CommitCache,
-    /// `None` unless the handle lives for one run only, because the configuration can change.
+    /// The cached URLs of the remotes. Only a handle that lives for a single run has this cache,
+    /// because the configuration can change between runs.
     pub(super) remote_urls: Option<RemoteUrlCache>,
     /// The cached history of the base that was searched last.
     pub(super) history_cache: RefCell<FirstParentHistory>,

@@ -1,5 +1,5 @@
-//! Tests the branch rules of a remote: pushes an empty commit as a proposal is pushed, and deletes
-//! its branch.
+//! Tests the branch rules of a remote: pushes an empty commit in the same way as a proposal, and
+//! then deletes the test branch.
 
 use std::thread::sleep;
 
@@ -42,7 +42,8 @@ impl Remote<'_> {
         let id = incident_from_branch(PROBE_BRANCH);
         let message = format!("Test the branch rules [skip ci]\n\n{INCIDENT_TRAILER}: {id}\n");
 
-        // The jobs of all sites start at the same time.
+        // Retry after a lost race. The jobs of all sites start at the same time, and they all push
+        // to this branch.
         for attempt in 0..PUSH_ATTEMPTS {
             sleep(retry_delay(attempt));
             let tip = self.fetch_branch(PROBE_BRANCH, None)??.tip;
@@ -63,6 +64,7 @@ impl Remote<'_> {
                 PushOutcome::Moved { .. } => continue,
                 PushOutcome::Pushed | PushOutcome::AlreadyThere => {
                     let deletion = self.push(None, PROBE_BRANCH, commit, Attempt::Last)?;
+                    // If the branch has moved, another probe is using it and will try to delete it.
                     let is_taken_over = matches!(deletion, PushOutcome::Moved { .. });
                     PushProbe::Accepted {
                         is_branch_left: !deletion.is_success() && !is_taken_over,

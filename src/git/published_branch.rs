@@ -41,7 +41,8 @@ impl Repository {
         })
     }
 
-    /// Returns a commit with the `merged` files of `base` and `tip`, for a preview. No branch gets it.
+    /// Returns a commit with the `merged` files of `base` and `tip`, for a preview. No branch is
+    /// moved to that commit.
     pub(crate) fn write_merge_result(
         &self,
         merged: &Tree<'_>,
@@ -56,7 +57,7 @@ impl Repository {
             self.read_commit(tip.oid()?)?,
         );
         let tree = self.raw.find_tree(merged.root_tree_id).map_err(git_error)?;
-        // With this signature, each run writes the same commit.
+        // Reuse the committer and date of `tip`, so that every run writes the same commit.
         let author = tip.committer();
         let id = self
             .raw

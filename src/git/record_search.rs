@@ -1,5 +1,5 @@
-//! Searches the history for the keys that Git may hold. The files are encrypted, so only an incident
-//! record shows which key they have.
+//! Searches the history for access keys that may have been committed. The files of Secrets are
+//! encrypted, so only an incident record (`incident.yaml`) shows which key they contain.
 
 use std::collections::BTreeMap;
 
@@ -12,17 +12,19 @@ use super::diff::diff_trees;
 use super::error::git_error;
 use super::open::Repository;
 
-/// SOPS and Sealed Secrets leave the names of a Secret's entries readable.
+/// The text that identifies the file of a storage's Secret. It is found even in an encrypted file,
+/// because SOPS and Sealed Secrets leave the names of a Secret's entries readable.
 const ACCESS_KEY_ENTRY: &str = "AWS_ACCESS_KEY_ID";
 /// The tolerated difference between the clocks of a committer and of the run that created a key.
 const MAX_CLOCK_SKEW: SignedDuration = SignedDuration::from_mins(15);
 
 impl Repository {
-    /// Removes from `keys` those that the history of `tips` may hold. `keys` has the creation time by
-    /// fingerprint.
+    /// Removes from `keys` each key that may have been committed in the history of `tips`. `keys`
+    /// maps the fingerprint of each key to its creation time.
     ///
-    /// Git may hold a key if an `incident.yaml` names it, or if a later commit changes the file of a
-    /// storage's Secret without an incident. That commit may be a copy from the key's branch.
+    /// A key counts as committed if an `incident.yaml` names its fingerprint. It also counts if a
+    /// commit made after the key's creation changes the file of a storage's Secret, but no
+    /// `incident.yaml`. Somebody may have copied that file from the branch that proposed the key.
     ///
     /// # Errors
     /// Fails if a part of that history is missing, as in a shallow clone.

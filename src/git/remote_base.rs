@@ -51,7 +51,8 @@ impl FetchedCommit {
             Some(clone) => inherited_settings(clone)?,
             None => Vec::new(),
         };
-        // Unless the repository's own file has this setting, the program overrides it.
+        // Write `core.sshCommand` to the configuration file of the temporary repository. If
+        // `GitProgram::find` does not see the setting there, it overrides the SSH command.
         for (key, value) in settings.iter().filter(|(key, _)| key == "core.sshcommand") {
             let result = raw.config().and_then(|mut file| file.set_str(key, value));
             result.map_err(git_error)?;
@@ -112,8 +113,9 @@ fn inherited_settings(clone: &Repository) -> anyhow::Result<Vec<(String, String)
     Ok(scope_settings(own, origin.as_deref()))
 }
 
-/// Limits the credentials and HTTP settings that name no server to `origin`, the server of the clone.
-/// A pipeline puts its token there, because the clone contacts no other server.
+/// Keeps the settings that give access to servers. A `credential.*` or `http.*` setting that names
+/// no server is restricted to `origin`, the server of the clone. A pipeline puts its token into
+/// such a setting, because the clone contacts no other server.
 fn scope_settings(settings: Vec<(String, String)>, origin: Option<&str>) -> Vec<(String, String)> {
     let mut scoped = Vec::new();
     for (key, value) in settings {
@@ -125,7 +127,7 @@ fn scope_settings(settings: Vec<(String, String)>, origin: Option<&str>) -> Vec<
             }
             _ => continue,
         };
-        // Git would send the header to the destination of a redirect too.
+        // Turn off redirects, because Git would send the header to their destination too.
         if let Some(scope) = key.strip_suffix(".extraheader") {
             scoped.push((format!("{scope}.followredirects"), "false".to_owned()));
         }
@@ -135,7 +137,7 @@ fn scope_settings(settings: Vec<(String, String)>, origin: Option<&str>) -> Vec<
 }
 
 fn folder_size(folder: &Path) -> u64 {
-    // Git renames its files while it runs.
+    // Ignore errors, because Git renames its files while it runs.
     let entries = fs::read_dir(folder).into_iter().flatten().flatten();
     entries
         .filter_map(|entry| Some(entry.metadata().ok()?.len()))

@@ -200,8 +200,9 @@ impl KubeClient {
         (results, lists)
     }
 
-    /// Reads the owners of those clusters among `objects` whose settings would otherwise be hidden.
-    /// If an owner cannot be read, they stay hidden.
+    /// Reads the live owners of the clusters among `objects`, if Git does not show where their
+    /// settings come from. The secret filter hides such settings until an owner shows that they are
+    /// public. If an owner cannot be read, the settings stay hidden.
     fn read_owners<'a>(&self, objects: impl Iterator<Item = &'a Value>) {
         trace_sources(objects, |ids| {
             let to_request = |id: &ObjectId| ReadRequest {
@@ -279,7 +280,8 @@ impl KubeClient {
         self.block_on(write::patch(&self.server, id, patch))
     }
 
-    /// Deletes an object, if it exists. Another object with the same name causes a conflict.
+    /// Deletes the object with this `uid`, if it exists. An object with the same name but another
+    /// UID causes a conflict.
     pub(crate) fn delete(&self, id: &ObjectId, uid: &str) -> Result<(), RequestError> {
         self.block_on(write::delete(&self.server, id, uid))
     }

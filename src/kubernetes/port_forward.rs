@@ -45,7 +45,7 @@ const FAILURE_LIFETIME: Duration = Duration::from_secs(5);
 #[derive(Clone, Default)]
 pub(crate) struct PortForwards {
     sites: Arc<Memo<SiteAccess, Result<Site, ForwardError>>>,
-    /// Each is `host:port`.
+    /// The servers, as `host:port`, whose DNS lookup has timed out.
     slow_lookups: Arc<Mutex<BTreeSet<String>>>,
 }
 
@@ -54,7 +54,8 @@ pub(crate) struct PortForwards {
 pub(crate) enum ForwardError {
     /// The site has no such Service.
     Absent(String),
-    /// The pods of the site cannot connect either.
+    /// The Service has no ready pod or lacks the port, so the pods of the site cannot connect to it
+    /// either.
     Outage(String),
     /// The forward was refused or has failed, which says nothing about the Service.
     Failed(RequestError),
@@ -193,7 +194,8 @@ impl Site {
             Some((local, listener))
         });
         let relay = async |mut local: UnixStream| {
-            // `local` closes only afterwards, so that its client finds the error.
+            // Store the error before `local` is dropped, so that the client finds it in
+            // `last_error` when the connection closes.
             if let Err(error) = self.relay(service, timeout, &mut local).await {
                 *lock(&last_error) = Some(error);
             }
@@ -379,7 +381,9 @@ fn failed(message: String) -> ForwardError {
     ForwardError::Failed(RequestError::new(ErrorReason::CannotTell, message))
 }
 
-/// Names all rights of a forward if one is missing, so that the user has to ask only once.
+/// Converts the error of a request, and hides the namespace if it may come from a Secret. If a
+/// permission is missing, the hint lists all that a port forward needs, so that the user has to ask
+/// for them only once.
 fn from_request_error(mut error: RequestError, namespace: &str) -> ForwardError {
     let shown = Resolved::new(namespace).to_string();
     error.message = error

@@ -101,7 +101,7 @@ pub(super) async fn delete(
     uid: &str,
 ) -> Result<(), RequestError> {
     let address = discover_address(server, id).await?;
-    // By default, the pods of a Job would stay.
+    // Delete the dependents too. Without a `propagationPolicy`, the pods of a Job would stay.
     let options = json!({"preconditions": {"uid": uid}, "propagationPolicy": "Background"});
     let request = ApiRequest {
         allows_retry: false,

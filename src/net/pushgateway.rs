@@ -20,7 +20,8 @@ const BACKOFF: Backoff = Backoff::doubling(Duration::from_millis(500));
 pub(crate) enum Metrics {
     /// Replaces everything in the group.
     Complete(String),
-    /// Keeps the metrics with other names, so that a failed run resolves no alert.
+    /// Replaces only the metrics with the same names. The others stay, so that a failed run does
+    /// not resolve an alert.
     Partial(String),
 }
 
@@ -42,7 +43,8 @@ impl Group {
         if !["http", "https"].contains(&url.scheme()) {
             return Err(invalid());
         }
-        // After an unescaped `/`, `?` or `#` in a password, its start is taken for the server.
+        // Refuse an `@` after the host. If a password contains an unescaped `/`, `?` or `#`, the
+        // parser takes the text before that character for the host and port.
         let after_host = [Some(url.path()), url.query(), url.fragment()];
         if after_host
             .into_iter()

@@ -98,16 +98,17 @@ impl Bucket {
         })
     }
 
-    /// Declares that the bucket was opened with cloud credentials, which a deep check can outlast.
+    /// Makes the signer renew the cloud credentials with which the bucket was opened. They can
+    /// expire before a long check of the backups ends.
     pub(crate) fn renewing_cloud_credentials(mut self) -> Self {
         self.signer.renews_cloud_credentials = true;
         self
     }
 
-    /// Records this bucket's timeouts in `stalled`.
+    /// Makes this bucket record its timeouts in `stalled`, the servers that have stopped answering.
     ///
     /// # Errors
-    /// Fails if its server is already among them.
+    /// Fails if a request to the bucket's server has already timed out.
     pub(crate) fn unless_stalled(self, stalled: &StalledServers) -> Result<Self, RequestError> {
         if stalled.contains(&self.location) {
             let message = format!(
@@ -136,7 +137,8 @@ impl Bucket {
 
     /// Marks the server as stalled if `error` is a timeout.
     pub(super) fn record_error(&self, error: &RequestError) {
-        // At the caller's deadline, a request may have had almost no time.
+        // Ignore a timeout at the caller's overall deadline, because the request may have had
+        // almost no time.
         if error.reason == ErrorReason::TimedOut && !self.timeout().is_zero() {
             self.stalled.insert(&self.location);
         }

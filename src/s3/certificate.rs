@@ -46,7 +46,8 @@ pub(super) async fn fetch(
     url: &Url,
     deadline: Instant,
 ) -> Option<CertificateInfo> {
-    // A TLS proxy would not be verified either, and it gets a password.
+    // Do not fetch through an HTTPS proxy. This client accepts any certificate, including the
+    // proxy's, so it could send the proxy's password to an impostor.
     if url.scheme() != "https" || route.proxy().is_some_and(Proxy::uses_tls) {
         return None;
     }

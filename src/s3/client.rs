@@ -19,8 +19,9 @@ impl Client {
     pub(super) fn new(location: &S3Location, route: Route) -> Result<Self, Failure> {
         let has_tls_proxy = route.proxy().is_some_and(Proxy::uses_tls);
         let trust = match &location.trust {
-            // Both connections share their TLS settings, as in Go. The proxy gets a password, so
-            // only the user may turn its verification off.
+            // The connections to the proxy and to the storage share their TLS settings, as in Go.
+            // An unread bundle would turn verification off for both, so use the system's CAs
+            // instead. The proxy gets a password, so only the user may turn its verification off.
             TlsTrust::UnreadBundle { .. } if has_tls_proxy => &TlsTrust::System,
             configured => configured,
         };

@@ -1,4 +1,5 @@
-//! The released functions that contact a storage. They share no port forwards between calls.
+//! Keeps programs compiling that use the storage functions of an earlier release. Unlike the `_via`
+//! functions that they call, these share no port forwards between calls.
 
 use std::time::Duration;
 

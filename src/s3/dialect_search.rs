@@ -20,7 +20,8 @@ const TRIAL_TIMEOUT: Duration = Duration::from_secs(5);
 const PATH_STYLE_ERROR_CODES: [&str; 2] =
     ["SecondLevelDomainForbidden", "PathStyleDomainForbidden"];
 
-/// Like the errors about keys, these show that the server has understood the request.
+/// Error codes after which no other dialect is tried. Like `KEY_ERROR_CODES`, they show that the
+/// server has understood the request.
 const UNRELATED_ERROR_CODES: [&str; 4] = [
     "AuthorizationHeaderMalformed",
     "InvalidObjectState",
@@ -33,7 +34,8 @@ pub(super) struct Refusal<'a> {
     pub(super) response: &'a S3Response,
     /// The form in which it was sent.
     pub(super) dialect: Dialect,
-    /// Its prefix or key. A policy may deny the listing of any other.
+    /// The prefix or the object key of the request. The trial listings use it too, because a policy
+    /// may deny the listing of any other prefix.
     pub(super) prefix: &'a str,
 }
 
@@ -57,7 +59,7 @@ impl Refusal<'_> {
             return false;
         }
 
-        // The trials use V1, which the operator needs too.
+        // The trial listings use `ListObjects` (v1), which the operator needs too.
         let deadline = Instant::now() + TRIAL_TIMEOUT.min(time_left / 2);
         let can_list = async |has_bucket_in_host| {
             let request = signer.list_one(

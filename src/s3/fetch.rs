@@ -106,7 +106,9 @@ impl Bucket {
                 return Err(error);
             }
 
-            // A server that answers other requests is not down, so the last retry is repeated.
+            // If a throttled request has used up its retries, grant one more as long as the server
+            // appears to be up. It does if another request has succeeded in the meantime. For the
+            // first `MIN_THROTTLED_RETRIES`, any earlier success is enough.
             let successes = self.successes.load(Ordering::Relaxed);
             let is_up = successes > earlier_successes
                 || (successes > 0 && throttled_retries < MIN_THROTTLED_RETRIES);
@@ -168,8 +170,9 @@ impl Attempt<'_> {
             return Err(self.status_error(response).await);
         }
 
-        // A server that finds an object corrupt while it sends it can only close the connection.
-        // That is no outage: if the server is down, the next attempt fails to connect.
+        // Report an interrupted download as a problem of the object, and not as an outage. A server
+        // that finds an object corrupt while it sends it can only close the connection. If the
+        // server is really down, the next attempt fails to connect.
         let name_object = |mut failure: AttemptError| {
             if matches!(failure.kind, FailureKind::Interrupted) && !kind.is_listing() {
                 failure.error = interrupted_download(&self.request);

@@ -113,13 +113,15 @@ async fn send_reads(client: &Client, signer: &RequestSigner, deadline: Instant) 
     exchanges
 }
 
-/// Returns why the reads through a proxy or a forward are no evidence about the storage, if that is so.
+/// Returns the failure if a proxy or a port forward may have caused the results of `reads`. They
+/// are then no evidence about the storage.
 fn find_route_failure(route: &Route, reads: &[Exchange]) -> Option<String> {
     if let Some(cause) = reads.iter().find_map(|read| read.proxy_failure.clone()) {
         return Some(cause);
     }
 
-    // A proxy that denies the host gives every request the same error page.
+    // A proxy that denies the host gives every request the same error page. So behind a proxy, at
+    // least one result has to be recognizable as the storage's.
     route.proxy()?;
     let is_from_storage = |read: &Exchange| match &read.response {
         Ok(response) => response.server_kind == ServerKind::S3,
@@ -129,7 +131,8 @@ fn find_route_failure(route: &Route, reads: &[Exchange]) -> Option<String> {
     (!reads.iter().any(is_from_storage)).then(|| format!("status {status}"))
 }
 
-/// Notes the forms of request that the server has refused, because some backup tools have no other.
+/// Adds a note for each form of request that the server has refused: path style or `ListObjectsV2`.
+/// Some backup tools support only that form.
 fn record_dialect(location: &S3Location, dialect: Dialect, recorder: &mut ProbeRecorder) {
     if dialect.has_bucket_in_host != Dialect::first(location).has_bucket_in_host {
         let note = "the server accepts the bucket only in the host name, so a client that uses path style fails";

@@ -58,7 +58,8 @@ struct Action {
 }
 
 impl Action {
-    /// Returns `None` if the action has no time, as if it only removes delete markers.
+    /// Returns when the action takes effect. Returns `None` if it has neither a date nor a number
+    /// of days, for example if it only removes delete markers.
     fn start(&self) -> Result<Option<Expiration>, jiff::Error> {
         let Some(time) = &self.date else {
             return Ok(self.days.map(Expiration::AfterDays));

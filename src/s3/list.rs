@@ -162,7 +162,8 @@ impl Bucket {
             let last_key = listing.objects.last().map(|object| object.key.as_str());
             cursor = match (next, last_key) {
                 (_, Some(key)) if query.ends_before(key) => None,
-                // A V1 server has ignored `start-after`.
+                // The first page ends before the requested range, so this V1 server has ignored
+                // `start-after`. Skip ahead by passing the start of the range as the marker.
                 (Some(Cursor::Marker(_)), Some(key))
                     if cursor.is_none() && query.starts_after(key) =>
                 {

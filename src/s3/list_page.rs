@@ -10,13 +10,15 @@ use crate::model::stored_object::{Md5Digest, StoredObject};
 /// An object in one of these storage classes cannot be read until it is restored from the archive.
 pub(super) const ARCHIVE_CLASSES: [&str; 2] = ["GLACIER", "DEEP_ARCHIVE"];
 
-/// The direct children of a folder.
+/// The entries of a listing. A listing of one level has the direct children of a folder, and any
+/// other listing has all objects below its prefix.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct FolderListing {
     pub objects: Vec<StoredObject>,
     /// Complete keys, without the final slash.
     pub subfolders: Vec<String>,
-    /// The objects in an archive's storage class. They keep it while a restored copy is readable.
+    /// The keys of the objects in one of the `ARCHIVE_CLASSES`. An object keeps that class even
+    /// while a restored copy of it is readable.
     #[doc(hidden)]
     pub archived_keys: BTreeSet<String>,
 }

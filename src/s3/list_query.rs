@@ -21,10 +21,12 @@ impl<'a> ListQuery<'a> {
         }
     }
 
+    /// Returns whether the selected range starts after `key`, and so excludes it.
     pub(super) fn starts_after(&self, key: &str) -> bool {
         self.after.is_some_and(|start| key <= start)
     }
 
+    /// Returns whether the selected range ends before `key`, and so excludes it.
     pub(super) fn ends_before(&self, key: &str) -> bool {
         self.before.is_some_and(|end| key >= end)
     }

@@ -127,7 +127,8 @@ impl S3Location {
             .ok_or_else(|| invalid("is not a URL"))?;
 
         let (server, path, style) = if scheme == "s3" {
-            // The `destination` of a Backup looks the same on every server.
+            // Require a region instead of assuming Amazon S3. The URL may be the `destination` of a
+            // Backup, which has the form `s3://…` on every server.
             let region = region
                 .as_ref()
                 .ok_or_else(|| invalid("names no server; for Amazon S3, add `--region`"))?;
@@ -224,7 +225,8 @@ impl S3Location {
         format!("{}{slash}{}", self.bucket, self.prefix)
     }
 
-    /// Returns a setting or a path of this location with its origin.
+    /// Wraps a setting or a path of this location for output, so that it is hidden if it may come
+    /// from a Secret.
     pub(crate) fn resolved(&self, value: impl AsRef<str>) -> Resolved {
         Resolved::at(self.endpoint.authority(), value)
     }
@@ -264,7 +266,8 @@ impl S3Location {
     }
 }
 
-/// The error does not quote the URL, because the query of a presigned one grants access.
+/// Refuses an HTTP URL with a query. The error does not quote the URL, because the query of a
+/// presigned URL grants access.
 fn refuse_query(url: &str) -> Result<(), Failure> {
     if url.contains('?') && !url.starts_with("s3://") {
         return Err(refused(

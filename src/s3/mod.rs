@@ -156,9 +156,11 @@ async fn probe_location(
             recorder.log.push_service_outage(endpoint.url(), &reason);
             recorder.add_summary(reason);
         }
-        // An error would also discard the logs of the pods, and so prevent a rescue.
+        // Record the failure in the log instead of returning an error. An error would make the
+        // caller discard the logs of the pods too, and so prevent a recovery.
         Err(RouteError::NoForward(failure)) => {
-            // The summary has no room for this hint, and the message names what is missing.
+            // Set the hint only after `add_proxy_failure`, which would copy it into the summary.
+            // The summary has no room for it, and the message already names what is missing.
             recorder.add_proxy_failure(&failure.message);
             recorder.log.proxy_hint = failure.hint;
         }

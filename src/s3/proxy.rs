@@ -40,6 +40,7 @@ impl Proxy {
             return Ok(None);
         };
 
+        // For a short Service name, also bypass the proxy if `NO_PROXY` covers the full name.
         // `NO_PROXY` usually lists `.svc`, and not each short name.
         if location.endpoint.service_name().is_some()
             && let Ok(service) = format!(
@@ -88,7 +89,8 @@ impl Proxy {
         let may_be_from_proxy = match response.status {
             _ if response.server_kind == ServerKind::S3 => false,
             407 | 500.. => true,
-            // A storage's response to these need not be recognizable either.
+            // Even a real storage may answer an unsigned request or a `HeadBucket` without any sign
+            // of S3, so do not blame the proxy.
             _ if !kind.is_signed() || kind == RequestKind::Head => false,
             300.. => true,
             _ => kind.is_listing(),

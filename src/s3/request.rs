@@ -61,8 +61,8 @@ pub(super) struct RequestSigner {
 struct LongSeries {
     /// A signature expires after 15 minutes, so its time advances from here.
     started: Instant,
-    /// Building a redactor for each signature would take longer than the request. These requests
-    /// report only status and error code, so no echo of a signature is shown.
+    /// One redactor for all requests, because building one for each signature would take longer
+    /// than the request. It knows the credentials, but not the signatures.
     redactor: Redactor,
 }
 
@@ -170,7 +170,8 @@ impl RequestSigner {
 
         if self.credentials.is_some() {
             requests.push(self.head_bucket());
-            // The log has the same line for both versions of the listing.
+            // Use the kind `List` even for a V1 request, so that the log has the same line for both
+            // versions of the listing.
             requests.push(S3Request {
                 kind: RequestKind::List,
                 ..self.list_one(&self.prefix, self.dialect())
@@ -381,7 +382,9 @@ impl RequestSigner {
         url
     }
 
-    /// If the renewal fails, the server reports that the first credentials have expired.
+    /// Returns the current cloud credentials, if this signer renews them. If the renewal fails, the
+    /// request is signed with the original credentials, and the server reports when they have
+    /// expired.
     fn renewed_credentials(&self) -> Option<S3Credentials> {
         if !self.renews_cloud_credentials {
             return None;

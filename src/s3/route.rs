@@ -20,7 +20,8 @@ use crate::model::port_forward::ServicePort;
 use crate::net::http_client;
 use crate::suggestion::{Flag, Hint, placeholder};
 
-/// A name in `.local` fails only after multicast DNS has timed out.
+/// The time limit for a DNS lookup. Without it, a name in `.local` would fail only after multicast
+/// DNS has timed out.
 const MAX_LOOKUP_TIME: Duration = Duration::from_secs(2);
 
 pub(super) enum Route {
@@ -55,7 +56,8 @@ impl Route {
                 match forward(forwards, endpoint, &service, timeout) {
                     Ok(Some(forward)) => return Ok(Self::Forward(forward)),
                     Ok(None) => {}
-                    // A slow lookup may still succeed.
+                    // Keep the failure only if the lookup has really failed. If it was just slow, a
+                    // direct connection may still work.
                     Err(RouteError::NoForward(failure)) => {
                         forward_failure = is_resolvable.map(|_| failure);
                     }
@@ -64,7 +66,8 @@ impl Route {
             }
         }
 
-        // A proxy inside the site resolves the name too.
+        // Use a proxy even if the port forward has failed, because a proxy inside the site can
+        // resolve the name of the Service.
         let proxy = Proxy::for_location(location).map_err(RouteError::InvalidProxy)?;
         match (proxy, forward_failure) {
             (Some(proxy), _) => Ok(Self::Proxy(Box::new(proxy))),
@@ -174,7 +177,10 @@ fn look_up(forwards: &PortForwards, endpoint: &Endpoint, timeout: Duration) -> O
     result
 }
 
-/// Returns `None` if the failure to resolve the name is the whole explanation.
+/// Opens a port forward to the Service. Returns `None` if no forward applies, so that the caller
+/// treats the name like any other that does not resolve. That is the case if the host may be an
+/// ordinary DNS name and no such Service is found, or if leeward runs in a pod and the endpoint has
+/// no site.
 fn forward(
     forwards: &PortForwards,
     endpoint: &Endpoint,

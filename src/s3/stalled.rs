@@ -11,7 +11,8 @@ use crate::model::port_forward::SiteAccess;
 #[derive(Clone, Default)]
 pub(crate) struct StalledServers(Arc<Mutex<Servers>>);
 
-/// Sets of `host:port`, with the site of a Service.
+/// Each server is its `host:port`. A Service also has its site, because several sites can have a
+/// Service of the same name.
 #[derive(Default)]
 struct Servers {
     timed_out: BTreeSet<(String, Option<SiteAccess>)>,

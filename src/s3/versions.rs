@@ -74,6 +74,7 @@ fn parse_page(xml: &str) -> DeletedObjects {
         }
     }
 
+    // A deleted object is kept if it has both a current delete marker and an older version.
     if !deleted.is_disjoint(&stored) {
         DeletedObjects::Kept
     } else if is_complete {

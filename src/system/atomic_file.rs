@@ -71,7 +71,8 @@ impl PendingFile {
             Err(error) if error.kind() == ErrorKind::NotFound => None,
             Err(error) => return Err(error),
         };
-        // `commit` checks this too, but the folder of an existing file may be read-only.
+        // Report an existing file now, although `commit` checks this too. If the folder is
+        // read-only, creating the temporary file would fail first, with another error.
         if existing.is_some() && matches!(mode, WriteMode::Create | WriteMode::CreatePrivate) {
             return Err(ErrorKind::AlreadyExists.into());
         }
@@ -122,7 +123,8 @@ impl PendingFile {
             WriteMode::Replace | WriteMode::Scratch => self.temporary.persist(&self.path)?,
         };
 
-        // A new key exists nowhere else, so its name has to be on the disk before the key is used.
+        // Sync the folder too. A private file can hold a new key that exists nowhere else, so its
+        // directory entry has to be on the disk before the key is used.
         if self.mode == WriteMode::CreatePrivate {
             // Not every file system can sync a folder.
             drop(File::open(folder_of(&self.path)).and_then(|folder| folder.sync_all()));

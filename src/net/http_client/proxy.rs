@@ -98,7 +98,8 @@ fn bypasses_proxy(server: &Uri, no_proxy: &str) -> bool {
         .split(',')
         .map(str::trim)
         .any(|entry| {
-            // An entry with another port keeps it, and so matches no host.
+            // Strip the port only if it is the server's. An entry with another port keeps its
+            // suffix, and so matches no host.
             let name = entry.strip_suffix(&port_suffix).unwrap_or(entry);
             match address {
                 _ if entry == "*" => true,

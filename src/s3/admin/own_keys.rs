@@ -1,6 +1,7 @@
 //! Manages the keys that the admin user owns, which needs no admin right.
 //!
-//! The description of a key without a file says where it comes from and which keys it replaces.
+//! If leeward creates a key without saving it in a key file, it records in the key's description on
+//! the server where the key comes from and which keys it replaces.
 
 use reqwest::Method;
 use secrecy::{ExposeSecret as _, SecretString};
@@ -15,7 +16,8 @@ use crate::s3::S3Credentials;
 impl MinioAdmin<'_> {
     /// The longest access key that MinIO accepts.
     pub(crate) const ACCESS_KEY_CHARS: usize = 20;
-    /// Gives 40 characters of Base64, the longest secret key that MinIO accepts.
+    /// The number of random bytes in a secret key. They give 40 characters of Base64, the longest
+    /// secret key that MinIO accepts.
     pub(crate) const SECRET_KEY_BYTES: usize = 30;
     pub(crate) const MAX_DESCRIPTION_BYTES: usize = 256;
 

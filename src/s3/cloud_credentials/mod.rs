@@ -85,7 +85,8 @@ pub(crate) fn load(region: &str) -> Result<Option<S3Credentials>, Failure> {
     }))
 }
 
-/// Uses a thread, because the caller may be inside a runtime, and the library blocks on files.
+/// Runs the AWS credential chain. It runs on its own thread, because the caller may be inside an
+/// async runtime, and the library blocks while it reads files.
 fn look_up(region: &str) -> Result<Option<Credentials>, Failure> {
     let _timer = tracing::info_span!("cloud credentials");
     check_file_sizes()?;
@@ -115,7 +116,8 @@ async fn run_chain(storage_region: Region) -> Result<Option<Credentials>, Failur
     let config = ProviderConfig::without_region()
         .with_behavior_version(Some(BehaviorVersion::latest()))
         .with_http_client(transport.to_client());
-    // The library's own search for the region would end at the instance metadata service.
+    // Build the region chain here, because the library's default chain would end by asking the
+    // instance metadata service.
     let region = RegionProviderChain::first_try(EnvironmentVariableRegionProvider::new())
         .or_else(profile_region.build())
         .or_else(storage_region);
@@ -137,7 +139,8 @@ async fn run_chain(storage_region: Region) -> Result<Option<Credentials>, Failur
     }
 }
 
-/// The library lacks the second variable, which the AWS CLI reads.
+/// Returns the profile that the environment selects. The AWS CLI also reads `AWS_DEFAULT_PROFILE`,
+/// but the library does not.
 fn selected_profile() -> Option<String> {
     variable("AWS_PROFILE").or_else(|| variable("AWS_DEFAULT_PROFILE"))
 }
@@ -156,8 +159,9 @@ async fn check_profile(name: &str) -> Result<(), Failure> {
     }
 }
 
-/// The AWS tools use the metadata service unless this is `true`. leeward requires `false`, because
-/// the role of a shared runner is not the user's.
+/// Returns whether the EC2 instance metadata service may be asked. The AWS tools ask it unless
+/// `AWS_EC2_METADATA_DISABLED` is `true`. leeward requires an explicit `false`, because the role of
+/// a shared CI runner is not the user's own.
 fn allows_instance_metadata() -> bool {
     variable("AWS_EC2_METADATA_DISABLED").is_some_and(|value| value.eq_ignore_ascii_case("false"))
 }
@@ -192,7 +196,8 @@ fn explain(error: &CredentialsError) -> Option<Failure> {
     }
 }
 
-/// The library reads its files without a limit. It also reports those that cannot be read.
+/// Refuses an AWS file that is too large, because the library reads its files without a size limit.
+/// A file that cannot be read is left for the library to report.
 fn check_file_sizes() -> Result<(), Failure> {
     let in_home = |name: &str| Some(std::env::home_dir()?.join(name));
     for (name, default) in [
@@ -211,7 +216,7 @@ fn check_file_sizes() -> Result<(), Failure> {
 }
 
 fn is_too_large(path: &Path) -> io::Result<bool> {
-    // A pipe can be read only once.
+    // Skip a pipe. It can be read only once, and the library still has to read it.
     if path.metadata()?.file_type().is_fifo() {
         return Ok(false);
     }

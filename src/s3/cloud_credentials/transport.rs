@@ -17,13 +17,14 @@ use regex::bytes::Regex;
 use crate::failure::{Failure, external};
 use crate::net::small_request;
 
-/// The library makes up to three attempts.
+/// The time limit for one attempt. The library makes up to three.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(8);
 
 static ERROR_CODE: LazyLock<Regex> =
     LazyLock::new(|| Regex::new("<Code>([A-Za-z]{1,64})</Code>").expect("the pattern is valid"));
 
-/// Records why the last request failed. The library's errors can quote a token from the response.
+/// The HTTP connector for the AWS library. It records why the last request failed, so that leeward
+/// can report that instead of the library's error, which can quote a token from the response.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Transport {
     last_failure: Arc<Mutex<Option<Failure>>>,

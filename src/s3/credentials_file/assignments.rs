@@ -48,7 +48,8 @@ fn is_header(line: &str, is_in_section: bool) -> bool {
     }
 }
 
-/// A shell allows no spaces around `=`.
+/// Returns whether the first `=` has whitespace next to it. A shell does not allow that, so such a
+/// line is not a shell assignment.
 fn has_spaced_equals(line: &str) -> bool {
     line.split_once('=').is_some_and(|(name, value)| {
         name.ends_with(char::is_whitespace) || value.starts_with(char::is_whitespace)
@@ -97,8 +98,9 @@ fn logical_lines(text: &str) -> Vec<(usize, String)> {
     lines
 }
 
-/// A value can end with a backslash, as a Windows folder does. Directly after a value, it therefore
-/// counts only if the next line means nothing by itself.
+/// Returns whether a backslash at the end of `line` continues it on `next`. After whitespace or
+/// `=`, it always does. Directly after a value, it may be part of that value, as in a Windows
+/// folder. It then continues the line only if `next` is a bare word, and not a setting or a header.
 fn is_continued(line: &str, next: &str) -> bool {
     let Some(start) = line.strip_suffix('\\') else {
         return false;

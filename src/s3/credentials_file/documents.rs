@@ -68,7 +68,8 @@ fn stored_data(secret: &Value) -> Value {
         data.insert(key.clone(), encoded.unwrap_or_else(|| value.clone()));
     }
 
-    // One invalid value must not make the others count as plain text.
+    // If any value is valid base64, mark those that are not. Otherwise, one invalid value would
+    // make `decode_if_base64` treat all the keys as plain text.
     let is_encoded = |value: &Value| value.as_str().and_then(decode_base64).is_some();
     if data.values().any(is_encoded) {
         for value in data

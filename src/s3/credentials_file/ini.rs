@@ -36,7 +36,8 @@ pub(super) fn parse_setting(line: &str) -> Option<(String, String)> {
 
 fn parser() -> Ini {
     let mut parser = Ini::new_cs();
-    // It would cut a key at any `#` or `;`, even between quotes.
+    // Turn off inline comments. The parser would cut a value at any `#` or `;`, even between
+    // quotes.
     parser.set_inline_comment_symbols(Some(&[]));
     parser
 }
@@ -68,7 +69,7 @@ pub(super) fn unquote(value: &str) -> &str {
         return UNCLEAR;
     };
 
-    // Programs disagree on how a quote is escaped.
+    // A quote inside the value is ambiguous, because programs disagree on how it is escaped.
     let (_, [content]) = captures.extract();
     if content.contains(quote) {
         UNCLEAR

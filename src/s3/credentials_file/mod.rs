@@ -58,7 +58,8 @@ pub(super) fn parse(text: &str, wanted_name: Option<&str>) -> Result<Keys, Failu
         }
     }
 
-    // No other account may stand in for one that is incomplete.
+    // Refuse if the wanted profile has only one of its two keys, instead of falling back to another
+    // account. If the file has no complete account, report an unpaired key of any profile.
     let has_wanted = accounts.iter().any(|account| account.name == wanted_name);
     let unpaired = profiles
         .iter()

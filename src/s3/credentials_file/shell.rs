@@ -22,7 +22,8 @@ pub(super) fn is_assignment_command(line: &str) -> bool {
 /// Adds the variables that the commands in a line set.
 pub(super) fn add_line(line: &str, number: usize, profile: &mut Profile) {
     for command in separate_commands(line).lines() {
-        // After an open quote, the names still count, so that no earlier value is used instead.
+        // `shlex` fails if a quote is not closed. Still record the assignments, with each quote
+        // marked as `UNCLEAR`, so that an earlier value of the same variable is not used instead.
         let words = shlex::split(command).unwrap_or_else(|| {
             let marked = command.replace(['"', '\''], UNCLEAR);
             marked.split_whitespace().map(str::to_owned).collect()

@@ -23,6 +23,7 @@ fn parse_with_delimiter(text: &str, delimiter: u8) -> Option<Vec<Profile>> {
         .from_reader(text.as_bytes())
         .into_records()
         .map_while(Result::ok);
+    // Read a row with itself as the header, to test whether its cells name both keys.
     let header = rows.find(|row| read_row(row, row, 0).keys().is_some())?;
 
     rows.filter(|row| *row != header)
@@ -50,7 +51,8 @@ fn read_row(header: &StringRecord, row: &StringRecord, line: usize) -> Profile {
     profile
 }
 
-/// The position of a row is before the empty lines that precede it.
+/// Returns the line on which a row starts. The CSV reader reports a position before the empty lines
+/// that precede the row, so those are added.
 fn line_number(text: &str, row: &StringRecord) -> Option<usize> {
     let position = row.position()?;
     let rest = text.get(usize::try_from(position.byte()).ok()?..)?;

@@ -52,8 +52,8 @@ pub(super) fn describe_position(setting: &Setting, text: &str) -> String {
     format!(" in line {}", numbers.join(" or "))
 }
 
-/// Separators and quotes in an access key or a token are left over from a syntax that was not
-/// understood.
+/// Returns whether `value` can be an access key or a session token. Separators and stray quotes are
+/// refused, because they are left over from a syntax that was not understood.
 fn is_valid_identifier(value: &str) -> bool {
     is_header_safe(value)
         && !value.contains([',', '"'])

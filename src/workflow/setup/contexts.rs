@@ -77,8 +77,8 @@ pub(super) fn find_contexts(
     Ok((choose_contexts(&sightings), findings))
 }
 
-/// Returns the clusters of the named contexts that run none of `choices`. Without an entry in
-/// `leeward.yaml`, nothing would watch these sites.
+/// Returns the live clusters in those contexts that the user has named, but that no entry of
+/// `choices` uses. Without an entry in `leeward.yaml`, nothing would watch these sites.
 ///
 /// If Git has only clusters that leeward cannot change, all contexts are searched.
 pub(super) fn find_other_sites(
@@ -86,7 +86,8 @@ pub(super) fn find_other_sites(
     search: &ContextSearch,
     choices: &[ContextChoice],
 ) -> anyhow::Result<(Vec<ContextChoice>, Vec<Finding>)> {
-    // The key `NAMESPACE/NAME` would also match a cluster of Git.
+    // A live cluster gets the key `NAMESPACE/NAME` in `leeward.yaml`. Reserve the names of the
+    // clusters in Git, because such a key would match them too.
     let mut taken: BTreeSet<String> = repository
         .fleet
         .clusters()
@@ -121,7 +122,7 @@ pub(super) fn find_other_sites(
             &BTreeSet::new(),
         ) {
             Ok(listing) => listing,
-            // `find_contexts` reports a context that nobody has named.
+            // Skip an unreadable context that the user has not named. `find_contexts` reports it.
             Err(_) if search.contexts.is_empty() => continue,
             Err(error) => return Err(error),
         };

@@ -40,8 +40,8 @@ pub(super) fn drill_manifests<'a>(
     Ok(manifests)
 }
 
-/// Returns what the script deploys for drills, by context. A site without an overlay in the work
-/// tree `top` gets no `CronJob`, which a note says.
+/// Returns what the script of `leeward rbac --script` deploys for drills, by context. A site
+/// without an overlay in the work tree `top` gets no `CronJob`, and a note is added to `notes`.
 pub(super) fn drill_deployments(
     top: Option<&Path>,
     settings: &DrillSettings,

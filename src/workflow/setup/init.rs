@@ -186,7 +186,8 @@ pub(crate) fn run(request: &InitRequest, prompt: Option<Prompt<'_>>) -> anyhow::
 }
 
 impl Initializer<'_> {
-    /// Returns whether only pods reach a storage although no `CronJob` runs `advance`, and warns if so.
+    /// Warns and returns `true` if a storage is reachable only from pods, but `advance` does not
+    /// run in a `CronJob`.
     fn check_reach(&mut self, config: &Config) -> anyhow::Result<bool> {
         let repository = self.repository;
         let is_namespace = |name: &str| repository.has_namespace(name);
@@ -337,7 +338,8 @@ impl Initializer<'_> {
         Ok(Scheduler::for_pipeline(system, host))
     }
 
-    /// Notes that the file `path` runs `advance`, and whether it will have this schedule.
+    /// Records that the file `path` runs `advance`, and whether that file will have `schedule`. An
+    /// existing file is kept, so it may have another schedule.
     fn set_schedule(
         &mut self,
         schedule: AdvanceSchedule,

@@ -47,7 +47,9 @@ pub(super) fn find_scheduled_pipelines(top: &Path) -> anyhow::Result<Vec<String>
     Ok(found)
 }
 
-/// Returns the pipeline files whose deletion is not committed, and the edited file that included one.
+/// Returns the pipeline files that were deleted from the work tree, but not yet in a commit. If
+/// GitLab's jobs file is among them, also returns the file that included it, if that has
+/// uncommitted changes.
 pub(super) fn find_uncommitted_removals(git: &Repository, top: &Path) -> Vec<String> {
     let mut paths: Vec<String> = pipeline_paths(top)
         .into_iter()
@@ -77,7 +79,8 @@ fn uses_advance_account(top: &Path, path: &str) -> anyhow::Result<bool> {
     Ok(text.contains(Account::Advance.secret_name()))
 }
 
-/// Returns the manifests of the `CronJob`s, if they and no pipeline run `advance`.
+/// Returns the manifests of the `CronJob`s. Returns `None` if there are none, or if a pipeline runs
+/// `advance`.
 pub(super) fn read_cronjobs(top: &Path) -> anyhow::Result<Option<String>> {
     match read_existing(top, CRONJOB_FILE)? {
         Some(text) if find_advance_pipeline(top)?.is_none() => Ok(Some(text)),

@@ -87,7 +87,8 @@ impl SetupProgress<'_> {
                 .unwrap_or(false)
     }
 
-    /// The first run needs to ask no server.
+    /// Returns whether it is worth asking a server if a step is done. It is not if `init` runs
+    /// offline, or if this run has written a file, as the first run does.
     fn may_be_done(&self) -> bool {
         let is_kept = |file: &InitFile| file.outcome == FileOutcome::Kept;
         !self.search.is_offline && self.files.iter().all(is_kept)

@@ -1,4 +1,5 @@
-//! Asks the user about the sources that nothing proves.
+//! Asks the user whether a source is deployed, if neither Git nor a site proves it. A *source* is a
+//! folder or a file that may define a cluster.
 
 use std::collections::BTreeSet;
 

@@ -60,6 +60,8 @@ pub(super) type Sites<'a> = BTreeMap<Option<&'a str>, Vec<&'a Cluster>>;
 pub(crate) fn run(request: &RbacRequest) -> anyhow::Result<RbacOutput> {
     let workspace = Workspace::open(&request.repository, request.build)?;
     let top = workspace.repository()?.work_tree();
+    // `cronjob_top` is the work tree if the script has to deploy `CronJob`s instead of storing the
+    // secrets of a pipeline. Such a script covers only the account of `advance`.
     let cronjob_top = match top {
         Some(top) if request.is_script && request.accounts.contains(&Account::Advance) => {
             read_cronjobs(top)?.map(|_| top)
@@ -279,7 +281,8 @@ fn find_overlays<'a>(
     Ok(overlays)
 }
 
-/// The script would withdraw the rights that the newer commits need.
+/// Refuses a base that is behind its remote-tracking branch. The script derives the roles from the
+/// base, so it would withdraw the rights that the newer commits need.
 fn refuse_stale_base(workspace: &Workspace) -> anyhow::Result<()> {
     let base = &workspace.base()?.revision;
     let Some(newer) = workspace.repository()?.newer_remote_branch(base)? else {
@@ -316,7 +319,8 @@ fn read_config(workspace: &Workspace) -> anyhow::Result<(Option<Config>, Option<
     Ok((config, note))
 }
 
-/// An edited `leeward.yaml` also contains what the checked-out commit has or lacks.
+/// Refuses an edited `leeward.yaml` if the checked-out commit has another version of the file than
+/// the base. The roles would then follow those differences too, and not only the user's edit.
 fn refuse_edit_of_other_version(
     git: &Repository,
     base: &Tree<'_>,
@@ -358,7 +362,8 @@ fn describe_missing_contexts(clusters: &[&Cluster]) -> String {
     format!("left out, because it has no context: {names}; {remedy}")
 }
 
-/// With a single site, its jobs also watch the clusters that `leeward.yaml` does not list.
+/// Returns the context if `leeward.yaml` names exactly one. The jobs of that single site also watch
+/// the clusters that the file does not list.
 fn only_context(config: &Config) -> Option<&str> {
     let mut contexts = config.list_contexts();
     contexts.pop_first().filter(|_| contexts.is_empty())

@@ -38,7 +38,7 @@ impl ScheduleState {
 }
 
 impl WrittenSchedule {
-    /// Says that a kept file does not have the schedule.
+    /// Returns the step that tells the user to regenerate the files, if their schedule is outdated.
     pub(super) fn outdated_step(&self) -> Option<SetupStep> {
         let text = format!(
             "To get the current jobs with an interval of {}, delete {}, and run this command again. Existing files are kept as they are.",
@@ -63,7 +63,8 @@ impl WrittenSchedule {
         (self.state == ScheduleState::Applied).then(|| sentences.join(" "))
     }
 
-    /// GitLab keeps schedules in the project's settings, and not in the pipeline.
+    /// Returns the step that tells the user to add the schedules by hand. GitLab keeps them in the
+    /// project's settings, and not in the pipeline.
     pub(super) fn gitlab_step(&self, branch: &str) -> SetupStep {
         let schedules = if self.state == ScheduleState::Applied {
             format!(

@@ -1,4 +1,5 @@
-//! Records in `leeward.yaml` which sources are deployed.
+//! Records in `leeward.yaml` which sources are deployed. A *source* is a folder or a file that may
+//! define a cluster, and a *declaration* is the entry that says whether it is deployed.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -76,8 +77,9 @@ impl Settlement {
         }
     }
 
-    /// Lists the sources again, now that `repository` has the declarations. What the sites have
-    /// shown is kept, unless a declaration has replaced an assumption.
+    /// Lists the sources again from Git, now that `repository` has the declarations. Each source
+    /// keeps its earlier result, which includes what the sites have shown. The exception is a
+    /// source that was only assumed before and that a declaration now proves.
     pub(super) fn refresh(&mut self, repository: &SetupSubject) -> anyhow::Result<()> {
         let mut earlier: BTreeMap<_, _> = self
             .sources

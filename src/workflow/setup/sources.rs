@@ -21,7 +21,8 @@ struct Candidate {
     clusters: Vec<Cluster>,
 }
 
-/// Without a `search`, only Git is read.
+/// Returns each possible source of a cluster, with the evidence on whether it is deployed. Without
+/// a `search`, only Git is read.
 pub(super) fn find_sources(
     repository: &SetupSubject,
     search: Option<&ContextSearch>,
@@ -116,7 +117,7 @@ fn find_candidates(
         })?;
     }
 
-    // The subject has a finding for each root that does not build.
+    // Skip a root that does not build. `SetupSubject::findings` already reports it.
     let mut candidates = BTreeMap::new();
     for root in roots {
         if let Ok(clusters) = base.load_clusters_unrestricted(&root) {
@@ -195,7 +196,9 @@ fn read_sites(
         let Ok(observations) = result else { continue };
         let mut provenances = sites.find_provenances(&assumed, &observations, access)?;
 
-        // A cluster need not run in every context that was searched.
+        // A cluster need not run in every context that was searched. So if the cluster was not
+        // found here, drop a contradiction, unless `leeward.yaml` gives the cluster its own
+        // context.
         provenances.retain(|id, provenance| {
             let is_found = observations
                 .clusters

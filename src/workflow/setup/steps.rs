@@ -167,7 +167,8 @@ impl SetupState<'_> {
         steps.extend(self.read_secrets_step());
         steps.extend(self.contradiction_step());
         steps.extend(self.source_step());
-        // The later steps depend on which files are left.
+        // If old pipelines have to be deleted, stop here. The later steps depend on which files are
+        // left, so the user has to run `init` again for them.
         if let Some(retire) = self.retire_pipeline_steps() {
             steps.extend(retire);
             return steps;
@@ -203,7 +204,7 @@ impl SetupState<'_> {
             let deployed = self.progress.read_from_sites(&id, contexts);
             lacks_drills = deployed.is_none();
 
-            // All `CronJob`s share one image.
+            // All `CronJob`s share one image, so skip the steps that are already listed.
             let mut more = self.cronjob_steps(cronjob, deployed.as_deref());
             more.retain(|step| !steps.contains(step));
             steps.extend(more);
@@ -228,8 +229,10 @@ impl SetupState<'_> {
         steps
     }
 
-    /// Returns an object from each site that only the script of `rbac` creates for these jobs.
-    /// Returns `None` if the script has to run, or an edit will outdate its roles.
+    /// Checks whether the script of `leeward rbac` has run, by reading from each site an object
+    /// that only the script creates. Returns those objects. Returns `None` if the script still has
+    /// to run, or if the user has yet to add contexts to `leeward.yaml`, which will outdate the
+    /// roles.
     fn read_deployed_objects(&self) -> Option<Vec<Value>> {
         let read = |group: &str, kind: &str, name: &str| {
             let id = ObjectId::namespaced(group, "v1", kind, self.account_namespace, name);
@@ -241,7 +244,8 @@ impl SetupState<'_> {
         match (&self.cronjob, &self.pipeline) {
             _ if self.lacks_context() => None,
             (Some(_), _) => {
-                // The account may have been deleted to revoke the token of a pipeline.
+                // Check the account too, because the user may have deleted it to revoke the token
+                // of a pipeline.
                 read("", "ServiceAccount", "leeward-advance")?;
                 read("batch", "CronJob", "leeward-advance")
             }
@@ -354,8 +358,9 @@ impl SetupState<'_> {
             .then(|| step(text, [self.repository.apply_to(command).into()]))
     }
 
-    /// Returns the step that replaces outdated jobs. It ends with another run of `init`, so one
-    /// reason is enough.
+    /// Returns the step that replaces outdated jobs, for an outdated schedule or an outdated
+    /// version of leeward. Either step ends with another run of `init`, so only the first is
+    /// returned.
     fn regenerate_step(&self) -> Option<SetupStep> {
         self.schedule
             .as_ref()
@@ -579,8 +584,8 @@ impl SetupState<'_> {
             _ => {}
         }
 
-        // A file that was kept may come from an earlier run, or be edited in an earlier step. The
-        // files of the CronJob are added as one folder.
+        // Add the kept files too, because they may come from an earlier run, or the user may edit
+        // them in an earlier step. The files of the CronJob are added as one folder.
         let mut paths: BTreeSet<&str> = (self.files.iter())
             .map(|file| match file.path.split_once('/') {
                 Some((folder @ ".leeward", _)) => folder,
@@ -604,7 +609,8 @@ impl SetupState<'_> {
             ));
         }
 
-        // Only the commit names these files, because `git add` fails for a staged deletion.
+        // Pass the removed files only to `git commit`, because `git add` fails for a staged
+        // deletion.
         paths.extend(removals.iter().map(String::as_str));
         // With paths, the commit leaves out other changes that the user has staged.
         let commit = with_paths(

@@ -164,7 +164,7 @@ impl<'a> SetupSubject<'a> {
         };
         let mut namespaces = self.clusters.iter().map(|cluster| &cluster.id.namespace);
         namespaces.any(|namespace| namespace.as_deref() == Some(name))
-            // Discovery has read these files already.
+            // Ignore read errors, because discovery has already read these files.
             || ["namespace", "targetNamespace"].into_iter().any(|field| is_mentioned(field).unwrap_or(false))
     }
 
@@ -184,7 +184,8 @@ impl<'a> SetupSubject<'a> {
         ))
     }
 
-    /// Returns the environment for the base branch, and a note if schedules cannot use it.
+    /// Returns the GitHub Actions environment, which only the base branch may use. Also returns a
+    /// note if that is not the default branch, because GitHub runs schedules only there.
     pub(super) fn github_environment(
         &self,
         workspace: &Workspace,
