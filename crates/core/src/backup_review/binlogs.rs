@@ -28,7 +28,7 @@ pub(super) fn check(edit: &Edit<'_>) -> Option<Finding> {
 
     match Place::of_binlogs(edit.before, old).compare(&Place::of_binlogs(edit.after, new)) {
         ServerMatch::Same => check_left_behind(edit, old, new),
-        // The rule for storages reports an unknown address under the same name.
+        // If the storage keeps its name, `storages::check` already reports the unknown address.
         ServerMatch::Unknown => {
             (old.name != new.name).then(|| warn_about_unknown_place("the binlogs"))
         }
@@ -61,7 +61,8 @@ fn check_left_behind(edit: &Edit<'_>, old: &Storage, new: &Storage) -> Option<Fi
 
     let left = schedule_storages(edit.before)
         .find(|storage| shares_server(edit.before, storage) == ServerMatch::Same)?;
-    // A schedule that only disappears moves nothing.
+    // Find a schedule that has moved: one that was on `left`, or a new one. If the change only
+    // removes a schedule, there is nothing to warn about.
     let is_moved = |schedule: &&Schedule| {
         let old = edit.before.backup.schedule(&schedule.name);
         old.is_none_or(|old| old.storage == left.name)

@@ -24,14 +24,15 @@ pub struct ClusterChange {
     pub before: Option<Cluster>,
     /// `None` if the cluster leaves Git.
     pub after: Option<Cluster>,
-    /// The cluster that leaves the root, if this is the only new one there.
+    /// The cluster that this one replaces. Set if exactly one cluster leaves the root, and this is
+    /// the only new one there.
     pub(super) replaced: Option<ObjectId>,
     /// Why the changed backup settings cannot be read.
     pub(super) error: Option<Failure>,
 }
 
 impl ClusterChange {
-    /// Both slices have one entry for each root.
+    /// Returns the clusters of the changed roots. Both slices have one entry for each root.
     pub fn find_all(changed: &[ChangedRoot], controllers: &[RootController]) -> Vec<Self> {
         let mut changes = Vec::new();
         for (root_index, (root, controller)) in changed.iter().zip(controllers).enumerate() {
@@ -61,7 +62,8 @@ impl ClusterChange {
             || before.server != after.server
     }
 
-    /// Returns whether the change may put existing Backups at stake, unless leeward has proposed it.
+    /// Returns whether the review needs the cluster's live Backups. It does if the change removes
+    /// the cluster or edits its backup settings, unless leeward has proposed the change.
     pub fn needs_backups(&self, incidents: &[Incident]) -> bool {
         let Some(before) = &self.before else {
             return false;
@@ -135,7 +137,8 @@ impl ClusterChange {
                     after,
                     ..change
                 }),
-                // The API server has rejected the settings before the change.
+                // The old settings are invalid, so the API server has rejected them. Review the
+                // cluster as a new one.
                 (Err(_), Ok(after)) => changes.push(Self { after, ..change }),
                 (_, Err(_)) if pair.before == pair.after => {}
                 (_, Err(failure)) => changes.push(Self {
@@ -189,7 +192,8 @@ fn mark_replacement(same_root: &mut [ClusterChange]) {
         .filter(|change| change.is_new())
         .collect();
 
-    // A cluster without a namespace has only lost the owner that gave it one.
+    // The same name without a namespace is not a rename. The cluster has only lost the owner that
+    // set its namespace.
     if let ([old], [new]) = (&leaving[..], &mut new[..])
         && (new.id.namespace.is_some() || new.id.name != old.name)
     {

@@ -8,6 +8,8 @@ use crate::model::cluster::Cluster;
 pub(super) struct Edit<'a> {
     pub(super) before: &'a Cluster,
     pub(super) after: &'a Cluster,
+    /// The effects that leeward itself intends with the change. They get no warning.
     pub(super) intent: &'a Intent,
+    /// The cluster's live Backups, which the warnings name.
     pub(super) stake: Stake<'a>,
 }

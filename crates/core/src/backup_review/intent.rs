@@ -41,7 +41,8 @@ impl Intent {
                 .storages
                 .extend(targets.clone().chain(originals.clone()).cloned());
 
-            // An outage leaves the entries of the failed storages as they are.
+            // A failover or a buffer writes only the entries of its targets. The other actions may
+            // also write those of the original storages.
             intent.written_storages.extend(targets.cloned());
             if !incident.action.is_outage() {
                 intent.written_storages.extend(originals.cloned());

@@ -55,8 +55,10 @@ pub(super) fn check(
     mark_new_problems(&before, after)
 }
 
-/// Compares the cluster of a new owner with the one that its root already deploys to another site.
-/// The repository's list has one entry for both.
+/// Checks a cluster that a new owner deploys from a root that already deploys it to another site.
+///
+/// `Neighbours` has only one entry for both clusters, so it cannot show that they share a folder.
+/// To compare them, this gives the new cluster its own root and site, named after its owner's file.
 fn check_further_site(change: &ClusterChange, before: &Neighbours) -> Option<Vec<Finding>> {
     let mut added = change.after.clone().filter(|_| change.before.is_none())?;
     let existing = before.find(&added)?.clone();

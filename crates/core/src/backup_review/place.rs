@@ -94,7 +94,8 @@ pub(super) fn move_command(
         return None;
     }
 
-    // A change can move several clusters, and the default id would put them on one branch.
+    // Derive an incident id from the cluster and both storages. A change can move several clusters,
+    // and the default id would put them on one branch.
     let selector = format!("{}:{}", cluster.id.root, cluster.id.name);
     let checksum = crc32fast::hash(format!("{selector} {} {}", old.value, new.value).as_bytes());
     let command = SuggestedCommand::leeward(Subcommand::Propose)

@@ -15,7 +15,8 @@ use crate::model::observed::BackupObject;
 use crate::model::server_id::ServerMatch;
 use crate::suggestion::Hint;
 
-/// A schedule that keeps at least this percentage of its time has only been shifted.
+/// A new cron expression gets no warning if the retained backups still cover at least this
+/// percentage of the time span that they covered before.
 const UNCHANGED_SPAN_PERCENT: i64 = 80;
 const RENAME_HINT: &str =
     "give the schedule a new name in the same change, because its old backups are then not pruned";
@@ -70,7 +71,8 @@ fn check_move(edit: &Edit<'_>, old: &Schedule, new: &Schedule) -> Option<Finding
         from.name,
         (edit.stake).describe(|backup| is_from(backup, old) && backup.storage != to.name)
     );
-    // The command moves every schedule of the storage.
+    // The suggested command moves every schedule of the storage. So offer it only if the change
+    // moves all of them to `to`.
     let goes_along = |other: &Schedule| {
         let moved = edit.after.backup.schedule(&other.name);
         moved.is_some_and(|moved| moved.storage == to.name)
@@ -152,8 +154,9 @@ fn check_retention(edit: &Edit<'_>, old: &Schedule, new: &Schedule) -> Option<Fi
     Some(Finding::warn(ids::RETENTION_SHRINKS, message).hint(RENAME_HINT))
 }
 
-/// Returns whether the retention of `new` deletes the data of Backups from `old`. A Backup gets the
-/// finalizer for that when it is created.
+/// Returns whether the retention of `new` deletes the data of Backups from `old`. That depends on
+/// `deleteFromStorage` of `old`, because a Backup gets the finalizer that deletes its data when it
+/// is created.
 fn deletes_existing_backups(old: &Schedule, new: &Schedule) -> bool {
     let (count, _) = new.retention();
     let has_count = count.is_some() || count_value(new).is_string();
@@ -165,7 +168,8 @@ fn count_value(schedule: &Schedule) -> &serde_json::Value {
     (schedule.value.pointer("/retention/count")).unwrap_or(&schedule.value["keep"])
 }
 
-/// Returns the seconds that both schedules reach back, if `new` loses a considerable part.
+/// Returns the time spans, in seconds, that the retained backups of `old` and `new` cover, if that
+/// of `new` is considerably shorter.
 fn find_shorter_span(old: &Schedule, new: &Schedule) -> Option<(i64, i64)> {
     if old.cron == new.cron {
         return None;

@@ -54,7 +54,8 @@ pub(super) fn check(
     let root = change.root_index;
     let qualify = |secret: &str| (change.id.namespace.clone(), secret.to_owned());
 
-    // A team that keeps the Secret of a storage in Git also keeps its successor there.
+    // Whether the Secret `name` replaces one that the root has in Git. A team that keeps the old
+    // Secret in Git would add the new one there too, so its absence is probably a mistake.
     let replaces_declared = |name: &str| {
         let storages = change.after.iter().flat_map(list_used_storages);
         storages
@@ -73,7 +74,8 @@ pub(super) fn check(
         })
         .collect();
 
-    // The description of a proposal says whether its Secret was checked.
+    // Drop the notes about unchecked Secrets if leeward has proposed the change. The description of
+    // the proposal already says whether its Secret was checked.
     findings.retain(|finding| finding.level != Level::Note || intent.is_empty());
     findings.extend(check_keys(change, facts.secrets));
 

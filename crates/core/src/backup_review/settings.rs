@@ -28,7 +28,8 @@ pub(super) fn check(
     let mut old = before.map_or_else(Vec::new, |cluster| list_problems(cluster, &operator.before));
     let mut new = list_problems(after, &operator.after);
 
-    // A new cluster takes nothing away.
+    // Only an existing cluster can lose the ability to take backups or to be restored, so skip
+    // these checks for a new one.
     if let Some(before) = before {
         old.extend(list_missing_abilities(before));
         new.extend(list_missing_abilities(after));
@@ -69,7 +70,8 @@ fn list_problems(cluster: &Cluster, operator: &OperatorInUse) -> Vec<Finding> {
     findings
 }
 
-/// Leaves out the writers whose cron or storage only the live cluster shows.
+/// Returns the cluster without the schedules whose cron or storage has an unresolved variable. If
+/// the name of the binlog storage has one, point-in-time recovery is turned off too.
 fn without_variables(cluster: &Cluster) -> Cluster {
     let mut known = cluster.clone();
     let has_variable = |schedule: &Schedule| {

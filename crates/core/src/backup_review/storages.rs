@@ -40,7 +40,7 @@ fn check_address(edit: &Edit<'_>, old: &Storage, new: &Storage) -> Option<Findin
         }
         ServerMatch::Different => {}
     }
-    // The rule for binlogs reports a storage that has nothing else.
+    // If the storage has only binlogs, `binlogs::check` reports the new address.
     if edit.before.backup.sends_only_binlogs_to(name) && backups.is_empty() {
         return None;
     }

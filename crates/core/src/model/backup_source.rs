@@ -31,7 +31,8 @@ pub struct BackupSource {
     form: Form,
     #[serde(skip)]
     written_storages: Arc<WrittenStorages>,
-    /// It belongs to the cluster, whose released struct cannot gain a field.
+    /// Where the cluster runs. This belongs in `Cluster`, but adding a field there would break the
+    /// released Rust API.
     #[serde(skip)]
     pub(super) placement: Arc<Placement>,
 }
@@ -100,8 +101,8 @@ impl BackupSource {
         Ok((backup_source, prediction.backup_settings))
     }
 
-    /// Tells the planner which variables the locations have in Git. Without this, it sees only those
-    /// that have no value.
+    /// Records the storages as Git has them, before variables are substituted. Without this, the
+    /// planner sees only the variables that have no value.
     #[doc(hidden)]
     pub fn set_written_storages(&mut self, storages: WrittenStorages) {
         self.written_storages = Arc::new(storages);

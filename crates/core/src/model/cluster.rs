@@ -1,5 +1,5 @@
-//! A `PerconaXtraDBCluster` as Git declares it in one root, which is a kustomization that is
-//! deployed by itself.
+//! A `PerconaXtraDBCluster` as Git declares it in one root. A root is deployed as one unit: a
+//! kustomization, a plain folder of manifests, or a file of Helm values.
 
 pub use super::cluster_id::ClusterId;
 

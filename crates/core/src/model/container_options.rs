@@ -136,7 +136,9 @@ impl Program {
             };
             let name = name.replace('_', "-");
             let takes_value = self.short_options.iter().any(|(_, long)| *long == name);
-            // A key may start with one dash.
+            // The next word is the option's value unless it looks like an option. An encryption key
+            // or a password may start with one dash, so after their options only `--` starts
+            // another option.
             let option_prefix = if takes_value { "--" } else { "-" };
             let value = attached_value.or_else(|| {
                 let next = words.next_if(|next| !next.starts_with(option_prefix))?;

@@ -1,4 +1,4 @@
-//! The entries of `leeward.yaml` that settle a source.
+//! The entries of `leeward.yaml` that declare whether a file or folder is the source of a cluster.
 
 use std::collections::BTreeMap;
 use std::fmt;

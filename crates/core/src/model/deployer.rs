@@ -45,7 +45,8 @@ pub enum Deployer {
 }
 
 impl Deployer {
-    /// Returns the tool that has the last word. An object keeps Helm's annotations after a
+    /// Returns the tool that controls the object. An object can have the metadata of several tools,
+    /// so the order of the checks matters. For example, it keeps Helm's annotations after a
     /// controller has adopted it, and an owner may pass its own labels on.
     pub fn from_object(object: &Value) -> Self {
         controlling_owner(object)
@@ -137,7 +138,8 @@ pub fn application(object: &Value) -> Option<Reference> {
     })
 }
 
-/// Helm charts set Argo CD's default label too, so it counts only with Argo CD's field manager.
+/// Returns the Application that a tracking label names. Helm charts set Argo CD's default label
+/// too, so that label counts only if the object has Argo CD's field manager.
 fn instance_label(object: &Value) -> Option<&str> {
     let labels = &object["metadata"]["labels"];
     let is_applied_by_argo = metadata_list(object, "managedFields")
@@ -174,7 +176,8 @@ fn controlling_owner(object: &Value) -> Option<Deployer> {
     })
 }
 
-/// Returns the manager of the most fields in `spec`. A later patch or edit manages only a few.
+/// Returns the manager that owns the most top-level fields of `spec`, other than the operator. That
+/// is likely the tool that deploys the object, because a later patch or edit owns only a few.
 fn spec_manager(object: &Value) -> Option<&str> {
     let managers = metadata_list(object, "managedFields").filter_map(|entry| {
         let fields = entry["fieldsV1"]["f:spec"].as_object()?;

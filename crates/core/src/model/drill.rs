@@ -13,8 +13,9 @@ use super::observed::Meta;
 use crate::failure::{Failure, refused};
 use crate::suggestion::Hint;
 
-/// The name of the copy, its Restore, its check Job, and the `ConfigMap` with the results. The API
-/// server allows one object with a name, so the copy is also the lock.
+/// The name of the copy (the temporary cluster that a drill restores into), its Restore, its check
+/// Job, and the `ConfigMap` with the results. The API server allows only one object with a name, so
+/// the copy is also the lock that keeps two drills from running at once.
 pub const NAME: &str = "leeward-drill";
 
 /// The claim that the copy's `StatefulSet` creates.

@@ -92,7 +92,8 @@ impl CopyOverrides {
         }
     }
 
-    /// The API server would accept these mistakes in the copy, and only refuse its pod.
+    /// Rejects invalid resources, labels and tolerations. The API server would accept them in the
+    /// copy, and only later refuse its pod.
     pub(super) fn validate(&self) -> Result<(), Failure> {
         self.resources
             .iter()

@@ -38,7 +38,8 @@ impl FormerIds {
         let has_id = |old: &Cluster, new: &Cluster| {
             has_name(old, new) && old.id.namespace == new.id.namespace
         };
-        // An owner's prefix replaces that of the kustomization, so the name can be any other.
+        // An owner's name prefix replaces that of the kustomization, so the two names may be
+        // unrelated. Fall back to comparing the backup settings.
         let has_settings = |old: &Cluster, new: &Cluster| old.backup.value == new.backup.value;
         let is_only_one = |_: &Cluster, _: &Cluster| former.len() == 1 && current.len() == 1;
         let rules: [PairingRule<'_>; 4] = [&has_id, &has_name, &has_settings, &is_only_one];

@@ -17,7 +17,8 @@ const ENCRYPTION_OPTIONS: [&str; 6] = [
 /// The plugins that keep a keyring in a file.
 const FILE_PLUGINS: [&str; 2] = ["keyring_file.so", "keyring_encrypted_file.so"];
 
-/// The variants are ordered by how much they tell.
+/// What a cluster's settings show about its keyring. A later variant is more specific, so `max`
+/// combines two results.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Keyring {
     /// No setting shows one, although a statement can still encrypt a table.
@@ -25,6 +26,7 @@ pub(crate) enum Keyring {
     NotShown,
     /// Encryption is on.
     Required,
+    /// The keyring is in a file, which the Jobs of a Restore cannot read.
     InFile,
 }
 

@@ -172,8 +172,10 @@ pub fn canonical_endpoint_in_region(url: &str, region: Option<&str>) -> String {
     canonical_aws_endpoint(&authority, region).unwrap_or(authority)
 }
 
-/// Returns whether an incident has `recorded` this canonical `endpoint`. Up to version 0.3, the names of
-/// variables were recorded in lower case. Up to version 0.4, a placeholder was cut like a URL.
+/// Returns whether `recorded`, the endpoint in an incident's record, is the canonical `endpoint`.
+///
+/// Up to version 0.3, leeward recorded the names of variables in lower case. Up to version 0.4, it
+/// cut a placeholder at its first `/` or `#`, as if it were a URL.
 #[doc(hidden)]
 pub fn is_recorded_endpoint(recorded: &str, endpoint: &str) -> bool {
     let is_cut_placeholder = has_placeholder(endpoint)

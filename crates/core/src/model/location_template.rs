@@ -40,8 +40,9 @@ impl WrittenStorages {
     }
 }
 
-/// Returns `spec` with the live value of each storage or part of a location that is encrypted, or
-/// that has a variable and otherwise agrees.
+/// Returns `spec` with values from `live` where Git does not show them. A storage whose `type` is
+/// encrypted is replaced as a whole. An address field is replaced if it is encrypted, or if it has
+/// a variable and the text around the variable matches the live value.
 pub fn fill_from_live(spec: &BackupSpec, live: &BackupSpec) -> BackupSpec {
     let mut filled = spec.clone();
     for (name, storage) in &mut filled.storages {

@@ -46,11 +46,14 @@ pub(crate) fn segments(text: &str) -> impl Iterator<Item = &str> {
     SEGMENT.find_iter(text).map(|found| found.as_str())
 }
 
-/// Returns whether `path` is `template`, with a part of one folder's name for each variable.
+/// Returns whether `path` matches `template`, in which each variable stands for a folder's name or
+/// a part of it.
 pub fn matches_template(template: &str, path: &str) -> bool {
     matches_with(template, path, "[^/${]*")
 }
 
+/// Returns whether `text` matches `template`, in which each variable stands for the regular
+/// expression `value_pattern`.
 pub(super) fn matches_with(template: &str, text: &str, value_pattern: &str) -> bool {
     if !has_variable(template) {
         return template == text;

@@ -17,7 +17,8 @@ use super::server_id::{ServerId, SiteId};
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Placement {
     pub site: SiteId,
-    /// By the endpoint in Git, which is also the one that an incident records.
+    /// Maps an endpoint in Git to the live endpoint, where the two differ. An incident records the
+    /// endpoint in Git.
     live_endpoints: BTreeMap<String, String>,
 }
 

@@ -52,7 +52,8 @@ pub(crate) fn describe_local_volume(volume: &str) -> String {
     )
 }
 
-/// Returns the fields of a cluster's `spec` that are meant as `backup`, or as one of its blocks.
+/// Returns the fields of a cluster's `spec` that are probably mistakes: a misspelling of `backup`,
+/// or a block that belongs inside `backup`.
 pub(crate) fn stray_backup_fields(spec: &Value) -> Vec<String> {
     let is_stray = |name: &&String| {
         ["pitr", "schedule", "storages"].contains(&name.as_str())

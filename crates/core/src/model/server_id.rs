@@ -89,11 +89,14 @@ impl ServerId {
         }
     }
 
+    /// Returns whether two unequal ids may still be the same server. It is not symmetric, so
+    /// `compare` calls it in both directions.
     fn may_be(&self, other: &Self) -> bool {
         match (&self.kind, &other.kind) {
             (AddressKind::Absent, _) | (_, AddressKind::Absent) => false,
             (AddressKind::Unresolved { literal_length }, _) => {
-                // The later labels of a Service's name depend on its spelling.
+                // Compare only the known text before the variable, and only up to the first dot or
+                // colon. The later labels of a Service's name differ between its spellings.
                 let mut labels = self.address[..*literal_length].split_inclusive('.');
                 let first_label = labels.next().unwrap_or_default();
                 other
@@ -101,6 +104,8 @@ impl ServerId {
                     .starts_with(first_label.split(':').next().unwrap_or_default())
             }
             (AddressKind::Service(first), AddressKind::Service(second)) => {
+                // A name that is certainly a Service resolves only on its own site. So it cannot be
+                // the server that the pods of another context reach.
                 let is_local = first.is_certain || second.is_certain;
                 first.may_share_pods(second) && !(is_local && self.has_other_context(other))
             }
@@ -149,7 +154,8 @@ fn classify(endpoint: &str, namespace: Option<&str>) -> (String, AddressKind) {
     }
 }
 
-// `kind` is left out, because `minio.storage` and `minio.storage.svc` differ in their certainty.
+// `kind` is not compared. `minio.storage` and `minio.storage.svc` are the same server, although
+// their kinds can differ in `is_certain`.
 impl Ord for ServerId {
     fn cmp(&self, other: &Self) -> Ordering {
         (&self.address, &self.site).cmp(&(&other.address, &other.site))

@@ -4,7 +4,8 @@ use jiff::Timestamp;
 
 const OLD_KEYS_WORD: &str = "replaces";
 
-/// Where and when a key without a file was created. It starts the key's description on the server.
+/// Where and when leeward created a key that it stored only in the encrypted Secrets of a pull
+/// request, and not in a credentials file. The key's description on the server starts with this.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct KeyOrigin {
     /// Identifies the repository, the base branch and the endpoint.
@@ -49,7 +50,7 @@ pub struct ServerKey {
     pub fingerprint: String,
     /// Whether it is neither disabled nor expired.
     pub is_active: bool,
-    /// `None` unless leeward created the key without a file.
+    /// `None` unless leeward created the key without a credentials file.
     pub origin: Option<KeyOrigin>,
 }
 

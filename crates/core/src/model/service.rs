@@ -109,8 +109,9 @@ pub fn qualify(endpoint: &str, namespace: Option<&str>) -> String {
     }
 }
 
-/// Returns whether the endpoint is a Service. `NAME.NAMESPACE` looks like a public name, so it counts
-/// only for a known namespace, or if it cannot end in a top-level domain.
+/// Returns whether the endpoint is a Service. `NAME.NAMESPACE` looks like a public name. So it
+/// counts only if `is_namespace` accepts the second label, if both labels are equal, or if the
+/// second label cannot be a top-level domain.
 pub fn is_service(endpoint: &str, is_namespace: impl Fn(&str) -> bool) -> bool {
     let host = endpoint.split(':').next().unwrap_or_default();
     match host.split('.').collect::<Vec<_>>()[..] {

@@ -133,7 +133,8 @@ impl Substitution {
     pub(crate) fn may_have_secrets(&self) -> bool {
         let is_secret =
             |source: &String| source.starts_with("Secret/") || source.ends_with(ENCRYPTED_SUFFIX);
-        // The Kustomization that applies this one fills in such a value.
+        // A variable's value can itself be a reference. The Kustomization that applies this one
+        // fills it in, possibly from a Secret.
         let is_inherited = |value: &String| may_have_reference(value);
         self.sources.iter().any(is_secret) || self.variables.values().any(is_inherited)
     }
@@ -269,7 +270,7 @@ impl Substitution {
         })
     }
 
-    /// Returns the value of a variable. It is empty if there is none, but a default.
+    /// Returns the value of a variable. An unset variable is empty if its expression has a default.
     fn look_up(&self, name: &str, has_default: bool) -> Result<&str, ExpansionError> {
         match self.variables.get(name) {
             Some(value) if may_have_reference(value) => Err(ExpansionError::Unknown(format!(

@@ -32,7 +32,8 @@ pub fn has_symptoms(
     }
 
     let clock = BackupClock::new(spec, backups, now);
-    // `spec` may be from Git, whose addresses can have variables.
+    // Use the live settings to find the Backups whose storage has changed its address since. `spec`
+    // may be from Git, where addresses can have variables.
     let live = cluster.backup().ok();
     let has_moved =
         |backup: &BackupObject| live.as_ref().is_some_and(|live| backup.has_moved(live));

@@ -100,7 +100,9 @@ impl Cluster {
             let Some(live_storage) = live.storages.get(name) else {
                 continue;
             };
-            // Backups are compared with the folder in Git, so a prefix must not extend it.
+            // Skip the storage if Git has its location, and only the live storage has a `prefix`.
+            // Backups are compared with the folder in Git, and adding the prefix would change that
+            // folder.
             if storage.has_location()
                 && storage.string_field("prefix").is_none()
                 && live_storage.string_field("prefix").is_some()

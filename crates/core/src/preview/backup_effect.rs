@@ -3,7 +3,7 @@
 use crate::model::finding::{Finding, Level, ids};
 use crate::model::object::{BACKUP_KIND, ObjectId, PXC_KIND};
 
-/// The most severe effect sorts first.
+/// What a finding means for backups or data. The most severe effect sorts first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum BackupEffect {
     DatabaseDeleted,
@@ -20,6 +20,7 @@ pub(crate) enum BackupEffect {
 }
 
 impl BackupEffect {
+    /// Returns the effect that `finding` reports, or `None` if it is not about backups or data.
     /// `object` is `None` for a finding about a root or the whole change.
     pub(crate) fn of(finding: &Finding, object: Option<&ObjectId>) -> Option<Self> {
         if finding.id == ids::RESTORE_ERASES {
@@ -34,7 +35,8 @@ impl BackupEffect {
             Some(id) if id.kind == BACKUP_KIND => {
                 (finding.id == ids::DELETES_DATA).then_some(Self::Deleted)
             }
-            // The review of the cluster reports a Secret that backups need.
+            // Ignore a deleted Secret here. If backups need it, `backup_review` reports that on the
+            // cluster.
             Some(id) => {
                 (finding.id == ids::DELETES_DATA && !id.is_secret()).then_some(Self::DataDeleted)
             }

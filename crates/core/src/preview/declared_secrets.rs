@@ -54,8 +54,9 @@ impl DeclaredSecrets {
         (self.roots.get(root)).is_some_and(|(before, _)| before.contains_key(name))
     }
 
-    /// Returns whether the Secret leaves Git for the objects of the root at position `root`. Another
-    /// site can lose a Secret of the same name.
+    /// Returns whether the change removes the Secret from Git, as seen from the root at position
+    /// `root`. It does not if that root still has the Secret, even if the root of another site
+    /// loses a Secret of the same name.
     pub(crate) fn leaves_git(&self, root: usize, name: &SecretName) -> bool {
         let stays = (self.roots.get(root)).is_some_and(|(_, after)| after.contains_key(name));
         self.leaving.contains(name) && !stays
@@ -67,7 +68,7 @@ impl DeclaredSecrets {
         let Some((before, after)) = self.roots.get(root) else {
             return [None, None];
         };
-        // Something else fills a Secret without any key.
+        // A Secret without any key in Git gets its keys from elsewhere, so treat them as unknown.
         [before, after].map(|secrets| secrets.get(name)?.as_ref().filter(|keys| !keys.is_empty()))
     }
 }

@@ -13,7 +13,8 @@ impl RootPreview {
         // The difference in Git is the same for every controller.
         self.findings
             .retain(|finding| finding.id != ids::CONTROLLER_UNKNOWN);
-        // A manual sync is a setting of the owner, and says nothing about the change in Git.
+        // The need for a manual sync is a setting of the owner, and says nothing about the change
+        // in Git. So report it only as a note.
         for finding in &mut self.findings {
             if finding.id == ids::NOT_AUTOMATED {
                 finding.level = Level::Note;

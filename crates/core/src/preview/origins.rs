@@ -1,4 +1,7 @@
-//! Decides from where a value comes whether the preview of an object shows it.
+//! Decides whether the preview of an object shows a value, depending on where the value comes from.
+//!
+//! A *reference* is text in Git that the controller replaces with a value that Git lacks: a Flux
+//! variable, the placeholder of a plugin, or SOPS ciphertext.
 //!
 //! | Origin | Shown |
 //! |---|---|
@@ -34,12 +37,13 @@ use crate::redact::{Declaration, REDACTED, Redactor, Source, is_secret, secret_f
 pub(crate) struct Origins {
     /// The object in the base and head commits.
     declarations: Vec<Declaration>,
-    /// Each line of their strings and numbers.
+    /// Each line of the strings and numbers in Git. These lines are safe to show.
     git_lines: HashSet<String>,
-    /// The live values of their references.
+    /// Hides the live values of the references in `declarations`.
     filled_values: Redactor,
-    /// Unless this is public, a value that the controller has written, and that Git lacks, may come from
-    /// a patch, or from a reference in an earlier commit.
+    /// Whether the values that Git lacks may come from a Secret. Unless the source is public, the
+    /// controller may have taken such a value from a patch, or from a reference in an earlier
+    /// commit.
     source: Source,
     managers: Option<Vec<FieldManager>>,
     method: ApplyMethod,
@@ -62,7 +66,8 @@ impl Origins {
         let mut managers = field_managers(live).unwrap_or_default();
         managers.retain(|manager| manager.name.starts_with("kubectl"));
         Self {
-            // The predictions say which amounts a Secret can set.
+            // Limit the source to `Unknown`, because `Secret` would hide every number that Git
+            // lacks. `add_prediction` records which numbers a Secret can set.
             source: secret_filter().source_of(live).min(Source::Unknown),
             managers: Some(managers),
             ..Self::default()
@@ -92,8 +97,10 @@ impl Origins {
             self.source = Source::Secret;
         }
 
-        // An owner that was not read may substitute any variable. If one that was read substitutes
-        // none, a live value in the place of a variable is a difference, but its source is unknown.
+        // An owner that was not read may substitute any variable, so declare the manifest with
+        // unknown variables. If the owner was read and substitutes nothing, declare it both ways. A
+        // live value in the place of a variable then counts as a difference, but is of unknown
+        // origin.
         let substitution = controller.flux.substitution.clone();
         let is_unknown = substitution.is_none();
         if !is_unknown || controller.has_settings() {
@@ -119,8 +126,9 @@ impl Origins {
         (self.declarations).push(Declaration::new(manifest.clone(), variables, unread));
     }
 
-    /// Returns `live` with the references of the first declaration in place of their values. Such a
-    /// value is then no difference, unless a person has overwritten it.
+    /// Returns `live` with the references of the first declaration in place of their values. A
+    /// value that the controller has filled in then does not count as a difference from Git. A
+    /// value that a person has overwritten stays.
     pub(crate) fn restore_references(&mut self, live: &Value) -> Value {
         let mut restored = live.clone();
         let Some(declaration) = self.declarations.first() else {
@@ -130,7 +138,8 @@ impl Origins {
 
         for change in differences(&restored, live, &KindSchema::unknown().root) {
             let path = FieldPath::parse(&change.pointer);
-            // A list has one manager, who need not have touched the item with the reference.
+            // Keep a value that a person has edited, unless it is a list. A list has one manager,
+            // who need not have touched the item with the reference.
             if let Some(value) = change.after.filter(|value| !value.is_array())
                 && change.before.is_some()
                 && self.has_manual_edit(&path)
@@ -149,7 +158,9 @@ impl Origins {
     /// Hides the parts of the `value` at `pointer` that must not be shown.
     pub(crate) fn hide(&self, value: &mut Value, pointer: &str) {
         let is_public = self.source.is_public() || self.has_manual_edit(&FieldPath::parse(pointer));
-        // An amount is hidden only if a controller that reads Secrets is known to have written it.
+        // Apart from the fields that `is_secret_field` selects, a number is hidden only if a
+        // controller that reads Secrets is known to have written it. Knowing that takes the field
+        // managers, unless the object is in neither commit.
         let may_be_outdated = self.managers.is_some() || self.declarations.is_empty();
         let shows_numbers = is_public || self.source != Source::Secret || !may_be_outdated;
 

@@ -95,10 +95,11 @@ pub struct ObjectPreview {
     pub findings: Vec<Finding>,
 }
 
-/// The pointer of the intended change that shows an object to enter or leave Git.
+/// An object that enters or leaves Git has an intended change at this pointer. The change only
+/// marks the creation or deletion (see `existence_changes`).
 pub(crate) const NAME_POINTER: &str = "/metadata/name";
 
-/// Writes the changes as `intended`, and their sum as `in_git`.
+/// Writes the changes as `intended`, and the action that they amount to as `in_git`.
 fn serialize_intended<S: Serializer>(
     changes: &[FieldChange],
     serializer: S,
@@ -106,7 +107,8 @@ fn serialize_intended<S: Serializer>(
     let mut fields = serializer.serialize_map(Some(2))?;
     fields.serialize_entry("in_git", &action_in_git(changes))?;
 
-    // `in_git` already says what the name marks, so it is listed only for an object without fields.
+    // The change of the name only marks a creation or deletion, which `in_git` already shows. So
+    // list it only if there is no other change.
     let is_listed = |change: &&FieldChange| change.pointer != NAME_POINTER || changes.len() == 1;
     let listed: Vec<&FieldChange> = changes.iter().filter(is_listed).collect();
     fields.serialize_entry("intended", &listed)?;

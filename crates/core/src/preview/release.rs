@@ -38,7 +38,8 @@ pub struct PredictedCluster {
     /// The values of all readable layers. They may contain secrets.
     values: Value,
     unread_values: UnreadValues,
-    /// The document with the values, with the chart's own values set to null.
+    /// The rest of the document that holds the values, such as a `HelmRelease`. The chart's own
+    /// values are set to null.
     surroundings: Value,
 }
 
@@ -73,7 +74,8 @@ impl PredictedCluster {
             .cloned()
             .unwrap_or_default();
 
-        // The chart converts these values.
+        // The chart converts `enabled`, `image` and `storages` instead of copying them. So leave
+        // out the first two, and take the storages as the chart renders them.
         backup.retain(|name, _| name != "enabled" && name != "image");
         if let Some(storages) = backup.get_mut("storages") {
             storages.clone_from(&rendered["backup"]["storages"]);
@@ -141,7 +143,9 @@ impl ReleaseChange {
         let is_unmanaged = (others.iter())
             .any(|other| other.file == known.release.file && other.matches_selector(name));
 
-        // A file that its kustomization no longer lists is unmanaged too, but its release is deleted.
+        // A release also becomes unmanaged if its kustomization no longer lists its file, but then
+        // it really is deleted. So its `HelmRelease` or Application has to be in both builds or in
+        // neither.
         let has_installer = |objects: &[Object]| {
             (known.installer())
                 .is_some_and(|id| objects.iter().any(|object| is_same(&object.id, id)))
@@ -192,7 +196,8 @@ impl ReleaseChange {
         };
         let is_modelled = |change: &FieldChange| {
             let pointer = format!("/spec{}", change.pointer);
-            // The chart omits these settings while point-in-time recovery is off.
+            // A change below `pitr` always counts as modelled. It may be missing from `intended`,
+            // because the chart omits these settings while point-in-time recovery is off.
             is_within(&pointer, "/spec/backup/pitr")
                 || intended.iter().any(|other| {
                     is_within(&pointer, &other.pointer)
@@ -449,7 +454,8 @@ fn warn_about_unmodelled_settings(change: &ReleaseChange, preview: &mut ObjectPr
     }
 }
 
-/// Returns the findings that say what the prediction rests on, and what delays the upgrade.
+/// Returns a note that names the chart version and the unread values, and a warning if the upgrade
+/// does not start by itself after the merge.
 fn describe_release(
     cluster: &PredictedCluster,
     live: &LiveData,

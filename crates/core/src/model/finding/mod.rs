@@ -88,10 +88,11 @@ impl Finding {
     }
 }
 
-/// Returns `after` with a warning for each problem that the change causes, and a note for the others.
+/// Returns `after` with a warning for each problem that the change causes, and a note for the
+/// others.
 ///
-/// A problem that breaks backups is new unless `before` has the same finding. A lesser one is new only
-/// if more of its kind exist, because a step towards a fix also changes its message.
+/// A refusal is new unless `before` has the same finding. A warning is new only if `after` also has
+/// more findings with its id than `before`, because a partial fix changes its message too.
 pub(crate) fn mark_new_problems(before: &[Finding], mut after: Vec<Finding>) -> Vec<Finding> {
     let count = |findings: &[Finding], id| findings.iter().filter(|other| other.id == id).count();
     let is_new = |finding: &Finding| match finding.level {

@@ -261,7 +261,8 @@ impl Chart<'_> {
             }
         }
 
-        // The default name is only an example unless a storage has it.
+        // The chart's default `storageName` is only an example unless a storage has that name.
+        // Leave such an example out while PITR is off.
         let is_example = values["storageName"] == DEFAULT_PITR_STORAGE
             && backup["storages"].get(DEFAULT_PITR_STORAGE).is_none();
         if is_example && !is_enabled {

@@ -5,10 +5,12 @@ use serde_json::Value;
 use super::Release;
 use crate::model::backup_source::BackupSource;
 
-/// The reach of a release's unread values. The chart has most fields of `spec` under the same path.
+/// The fields of a cluster that a release's unread values may set. The chart has most fields of
+/// `spec` under the same path in its values.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub(crate) struct UnreadValues {
-    /// If a whole layer is unread: the values that are known to override it.
+    /// Set if a whole layer of values is unread. It holds the readable values that override that
+    /// layer, so any field that they lack may come from the unread layer.
     overriding: Option<Value>,
     /// The paths that a Secret sets with `targetPath`, as JSON pointers without indices.
     target_paths: Vec<String>,

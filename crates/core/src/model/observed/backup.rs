@@ -26,10 +26,12 @@ const MAX_JOB_NAME_LENGTH: usize = 63;
 pub const INCIDENT_LABEL: &str = "leeward/incident";
 /// The label with the digest of the tested change on leeward's test backups.
 pub const CHANGE_LABEL: &str = "leeward/change";
-/// The value of [`INCIDENT_LABEL`] on a test backup that settles a failed probe.
+/// The value of [`INCIDENT_LABEL`] on a test backup that belongs to no incident. It checks whether
+/// the cluster can still write to a storage whose probe has failed.
 pub(crate) const PROBE_PURPOSE: &str = "probe";
-/// The annotation with a time at which a probe of the Backup's storage failed: the last one while a
-/// failback waits for the storage, and the first one of the present failure while it is in use.
+/// The annotation with a time at which a probe of the Backup's storage failed. While a failback
+/// waits for the storage, this is the latest failed probe. While the storage is in use, it is the
+/// first failed probe of the current outage.
 pub const STORAGE_FAILED_ANNOTATION: &str = "leeward/storage-failed-at";
 /// The annotation with the times of the passed probes that count towards a failback, separated by
 /// commas.

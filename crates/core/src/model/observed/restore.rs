@@ -83,7 +83,9 @@ impl RestoreObject {
     }
 
     fn has_stopped(&self, cluster: &ClusterState) -> bool {
-        // Earlier operators save no size.
+        // Earlier operators do not save the cluster's size, so `has_passed_validation` can be false
+        // although the Restore has stopped the cluster. So a stop soon after the Restore's creation
+        // counts too. If the conditions show no stop, a paused cluster counts.
         let time_to_stop = self.meta.created_at.and_then(|created| {
             let stopped_at = cluster.first_stop_since(created)?;
             Some(stopped_at.duration_since(created))

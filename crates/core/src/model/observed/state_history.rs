@@ -24,6 +24,8 @@ impl ClusterState {
         if newest != self.state || !states.contains(&newest) {
             return None;
         }
+        // Go back in time until another state interrupts the period. For a cluster that is not
+        // ready, an interruption counts only if it has lasted for at least `MIN_RECOVERY`.
         for (state, time) in transitions {
             if states.contains(&state) {
                 since = time;
@@ -31,6 +33,7 @@ impl ClusterState {
                 return Some(since);
             }
         }
+        // If the list is full, the operator may have dropped the beginning of the period.
         (self.conditions().len() < MAX_CONDITIONS).then_some(since)
     }
 

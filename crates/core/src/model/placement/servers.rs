@@ -76,7 +76,7 @@ impl Cluster {
     }
 
     /// Takes the unresolved locations of the S3 storages from the live object. The names of Secrets
-    /// keep their spelling, by which their files are found.
+    /// stay as Git has them, because leeward finds the files of the Secrets by these names.
     #[doc(hidden)]
     pub fn resolve_locations(&mut self, state: &ClusterState) {
         let resolved = self.on_site(Some(state)).backup;

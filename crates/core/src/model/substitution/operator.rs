@@ -144,7 +144,8 @@ fn remove_prefix(value: &str, pattern: &str, extent: Extent) -> Option<String> {
     Some(value[end.unwrap_or(0)..].to_owned())
 }
 
-/// Flux reverses the pattern as plain text, which breaks a class such as `[0-9]`.
+/// Removes a suffix as Flux does: by removing a prefix from the reversed value. Flux also reverses
+/// the pattern as plain text, which breaks a class such as `[0-9]`.
 fn remove_suffix(value: &str, pattern: &str, extent: Extent) -> Option<String> {
     let reverse = |text: &str| text.chars().rev().collect::<String>();
     remove_prefix(&reverse(value), &reverse(pattern), extent).map(|rest| reverse(&rest))

@@ -138,7 +138,7 @@ pub(super) fn check_node_count(text: &str, max_nodes: usize) -> Result<(), Failu
         return Ok(());
     }
 
-    // `serde_yaml` reports syntax errors.
+    // Stop counting at a syntax error, which `serde_yaml` reports later.
     let mut count = 0;
     for (event, span) in Parser::new_from_str(text).map_while(Result::ok) {
         match event {

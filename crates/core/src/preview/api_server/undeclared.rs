@@ -62,8 +62,9 @@ pub(crate) fn refused_fields(
     if preview.basis == Basis::ServerVerified {
         return Vec::new();
     }
-    // If the same folder in Git has the object's CRD, the schema may be about to change. Objects
-    // whose namespace it creates are exempt too, as they are from a refused dry run.
+    // Report nothing if the root also has the object's CRD, because the schema may be about to
+    // change. The same applies if the root creates the object's namespace, as in
+    // `dry_run::refusal_message`.
     if context.creates_prerequisite(id) {
         return Vec::new();
     }

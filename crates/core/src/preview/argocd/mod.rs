@@ -109,8 +109,9 @@ pub(crate) fn predict(input: &ApplyInput<'_>) -> Prediction {
     prediction
 }
 
-/// Returns whether `manager` is Argo CD's own server-side apply. leeward's dry run is always such
-/// an apply, so it starts from these fields only, however Argo CD syncs.
+/// Returns whether `manager` is Argo CD's own server-side apply. leeward's dry run is always a
+/// server-side apply as this manager. So the dry run owns only this manager's fields, whichever
+/// method Argo CD uses to sync.
 fn is_own_apply(manager: &FieldManager) -> bool {
     manager.is_apply && manager.name == MANAGER
 }

@@ -59,7 +59,8 @@ pub fn list_unread_files<'a>(
     paths: &'a BTreeSet<RepoPath>,
     inputs: &BTreeSet<RepoPath>,
 ) -> Vec<&'a RepoPath> {
-    // The overlay of a file that is edited in place is only a record.
+    // If leeward edits a values file in place, the overlay has a `values-edit.yaml`. The
+    // `backup-patch.yaml` beside it only records the change, so no root reads it.
     let is_in_place_patch = |path: &RepoPath| {
         let record = path
             .as_str()

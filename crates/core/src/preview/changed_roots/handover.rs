@@ -29,7 +29,8 @@ pub fn add_handover_warnings(preview: &mut RootPreview, change: &ChangedRoot) {
     let manifests = manifests.filter_map(|pair| Some((pair.id, pair.after.and(pair.before)?)));
     let predicted = change.releases.iter().filter_map(|release| {
         let before = release.after.as_ref().and(release.before.as_ref())?;
-        // The owner deletes the cluster through the object that installs its release.
+        // A cluster from a Helm release has no manifest. The owner deletes it by deleting the
+        // `HelmRelease` or Application, so check the manifest of that object instead.
         let installer = before.installer()?;
         let mut objects = change.built.before.iter();
         let installer = objects.find(|object| is_same(&object.id, installer))?;
@@ -67,7 +68,7 @@ pub fn add_handover_warnings(preview: &mut RootPreview, change: &ChangedRoot) {
 /// Otherwise it would count as deleted and created.
 #[doc(hidden)]
 pub fn join_moved_releases(changes: &mut [ChangedRoot]) {
-    // The owners of two sites can have the same name, but not the same file.
+    // Identify an owner by its file too, because the owners of two sites can have the same name.
     let owner_key = |change: &ChangedRoot| {
         let owner = change.root.owner.as_ref()?;
         Some((owner.file.clone(), owner.display_name.clone()))

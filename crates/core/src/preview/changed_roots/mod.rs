@@ -66,9 +66,8 @@ impl ChangedRoot {
     }
 
     /// Describes a root that has at most one owner in each revision. Returns `None` if it is in
-    /// neither.
-    ///
-    /// The manifests of the owners get the variables that Git has for them.
+    /// neither. The variables that Git defines for an owner's `substituteFrom` are copied into the
+    /// owner's manifest.
     #[doc(hidden)]
     pub fn new(
         before: Option<Root>,

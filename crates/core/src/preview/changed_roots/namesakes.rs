@@ -1,4 +1,5 @@
-//! Tells which of several owners with one name and one folder runs on the site that is read.
+//! Several sites can deploy the same folder through owners of the same name, called *namesakes*.
+//! This module decides which of them runs on the site that is being read.
 
 use serde_json::Value;
 
@@ -17,9 +18,10 @@ pub struct SiteMarks {
     root: RepoPath,
     /// The owner in the base, with the variables of its site.
     owner: Owner,
-    /// The owners that apply the entry points of its sites. Empty unless each site has one.
+    /// The bootstrap owner of each site that runs `owner`. A bootstrap owner applies the site's
+    /// entry point, and so identifies the site. Empty unless each of these sites has one.
     bootstrap_owners: Vec<Value>,
-    /// The manifests of the other owners.
+    /// The manifests of the root's other owners that have the same name.
     namesakes: Vec<Value>,
 }
 
@@ -52,19 +54,23 @@ impl SiteMarks {
         self.bootstrap_owners.iter().map(id_of)
     }
 
-    /// Returns whether `change` is that of this owner, and `live` is the site of another one.
+    /// Returns whether `change` belongs to this owner, although `live` was read from the site of a
+    /// namesake. The preview then leaves `change` out.
     pub(super) fn rule_out(&self, change: &ChangedRoot, live: &LiveData) -> bool {
         let is_own_change = change.built.path == self.root
             && change.owner_before.as_ref() == Some(&self.owner.manifest_with_variables());
         is_own_change && (self.has_other_bootstrap(live) || self.has_other_settings(live))
     }
 
+    /// Returns whether each of the owner's bootstrap owners exists in `live`, but with another
+    /// folder or target cluster than in Git.
     fn has_other_bootstrap(&self, live: &LiveData) -> bool {
         let is_replaced =
             |own: &Value| find_live(live, own).is_some_and(|found| is_different_owner(own, found));
         !self.bootstrap_owners.is_empty() && self.bootstrap_owners.iter().all(is_replaced)
     }
 
+    /// Returns whether the live owner has the settings of a namesake instead of this owner's.
     fn has_other_settings(&self, live: &LiveData) -> bool {
         let Some(found) = find_live(live, &self.owner.manifest) else {
             return false;

@@ -45,7 +45,8 @@ pub fn check_owner_pairs(
         let Some(SiteOwner { owner: old, .. }) = pair.before else {
             continue;
         };
-        // Git does not show whether a generated owner keeps its name.
+        // Skip the pair if Git fully resolves a generated owner on only one side of the change. Git
+        // then does not show whether the owner keeps its name.
         let is_unsettled =
             |entry: Option<&SiteOwner>| entry.is_some_and(|entry| entry.doubt.is_some());
         if pair.after.is_some() && is_unsettled(pair.before) != is_unsettled(pair.after) {
@@ -124,7 +125,8 @@ fn removed_owner_warning(path: &RepoPath, owner: &Owner) -> Finding {
     Finding::warn(ids::OWNER_LEAVES, message)
 }
 
-/// Returns whether `manifest` is that of an owner or a set whose objects are deleted together with it.
+/// Returns whether deleting `manifest`, a Kustomization, Application or `ApplicationSet`, also
+/// deletes the objects that it has applied.
 pub(in crate::preview) fn deletes_its_objects(manifest: &Value) -> bool {
     let has_finalizer = |metadata: &Value| {
         strings(&metadata["finalizers"]).any(|name| name.contains("resources-finalizer"))
@@ -141,7 +143,7 @@ pub(in crate::preview) fn deletes_its_objects(manifest: &Value) -> bool {
     }
 }
 
-/// Says what happens to the objects of an owner or a set that is deleted.
+/// Says what happens to the objects of an owner or an `ApplicationSet` that is deleted.
 pub(super) fn describe_deletion(manifest: &Value) -> &'static str {
     if !deletes_its_objects(manifest) {
         return "once it is deleted, the objects it applied stay in the cluster, but nothing manages them";

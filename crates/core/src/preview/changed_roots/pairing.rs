@@ -25,7 +25,8 @@ const LIKENESSES: [Likeness; 4] = [
 ];
 
 fn has_same_name(old: &SiteOwner, new: &SiteOwner) -> bool {
-    // The generated owners that Git does not settle are all named after their `ApplicationSet`.
+    // `is_same` compares display names. Applications that leeward cannot fully resolve from Git
+    // share the display name of their `ApplicationSet`, so compare `metadata.name` too.
     let name = |entry: &SiteOwner| entry.owner.manifest["metadata"]["name"].clone();
     old.owner.is_same(&new.owner) && name(old) == name(new)
 }

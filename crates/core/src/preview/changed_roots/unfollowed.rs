@@ -1,6 +1,9 @@
 //! Warns about the owners that a change deletes, where the objects of no root show the effect.
 //!
 //! Such an owner deploys a chart or an unknown folder, or is created again under the same name.
+//!
+//! A *set* is an Argo CD `ApplicationSet`. It is *unsettled* if leeward cannot resolve the name,
+//! the source or the destination of one of its Applications from Git.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,7 +20,8 @@ pub fn check_unsettled_sets(base: &Deployers, head: &Deployers) -> Vec<Finding> 
     let changed = (base.unsettled_sets.iter())
         .filter(|old| !head.unsettled_sets.iter().any(|new| new.includes(old)));
     let is_new = |new: &&UnsettledSet| base.unsettled_sets.iter().all(|old| old.id() != new.id());
-    // A set of charts matters only if it may lose Applications, so a new one is left out.
+    // A set that deploys no folder of this repository matters only if it may lose Applications. So
+    // leave it out unless it already exists in the base.
     let may_have_effect =
         |new: &&UnsettledSet| new.may_have_root || base.generated.contains_key(&new.id());
     let added = (head.unsettled_sets.iter())
@@ -76,7 +80,8 @@ pub fn check_recreated_applications(base: &Deployers, head: &Deployers) -> Vec<F
     let mut findings = Vec::new();
     for (set, before) in &base.generated {
         for (name, Object { id, value }) in before.iter().flatten() {
-            // A set that Git no longer settles has its own warning.
+            // Assume that the Application stays if its set is unsettled in the head.
+            // `check_unsettled_sets` warns about such a set.
             let may_stay = (head.generated.get(set))
                 .is_some_and(|after| after.as_ref().is_none_or(|after| after.contains_key(name)));
             if !may_stay
@@ -94,7 +99,9 @@ pub fn check_recreated_applications(base: &Deployers, head: &Deployers) -> Vec<F
     findings
 }
 
-/// Warns about each object that leaves its root, if it is an owner that takes its objects with it.
+/// Warns about each owner that the change removes from a root's manifests, if deleting it also
+/// deletes the objects that it has applied. `reported` has the names of the owners that already
+/// have a warning.
 #[doc(hidden)]
 pub fn check_deleted_owners(changes: &[&ChangedRoot], reported: &BTreeSet<String>) -> Vec<Finding> {
     // An owner that only moves to another root is not deleted for certain, and has its own finding.

@@ -23,6 +23,7 @@ impl RootController {
             return self;
         };
 
+        // A setting is no longer unmodelled if one of the two builds already shows its effect.
         let manifest = &self.manifest;
         let is_unbuilt = |setting: &UnmodelledSetting| {
             !is_built(&setting.field, manifest, before)
@@ -34,6 +35,8 @@ impl RootController {
             return self;
         }
 
+        // `previous` gets the settings from before the merge: the live ones if the owner was read,
+        // and otherwise those of the base. `self` gets the same settings plus the change in Git.
         let old = PostBuild::read(before);
         let new = PostBuild::read(after);
         let mut previous = self.clone();

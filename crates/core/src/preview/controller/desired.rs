@@ -42,7 +42,8 @@ pub(crate) fn desired_object(
         metadata.remove("creationTimestamp");
     }
 
-    // Decryption removes the metadata of SOPS.
+    // Decryption removes the field `sops`. Assume that the object is decrypted if the Kustomization
+    // has `spec.decryption`, or if the live object lacks that field.
     let is_decrypted =
         controller.flux.decryption.is_some() || live.is_some_and(|live| live.get("sops").is_none());
     if is_decrypted

@@ -63,7 +63,7 @@ pub struct RootController {
     manifest: Value,
     /// Whether `manifest` is the live object.
     is_live: bool,
-    /// What Git alone says that Flux does after the build.
+    /// The variables and common metadata that Flux adds after the build, according to Git alone.
     pub(crate) in_git: PostBuild,
     /// The controller with the settings of the base, if they may differ.
     previous: Option<Box<Self>>,
@@ -92,7 +92,9 @@ impl RootController {
         self.manifest.get("spec").is_some()
     }
 
-    /// Returns the source of the values of a `live` object that Git does not show.
+    /// Returns whether those values of a `live` object that Git does not show may come from a
+    /// Secret. If the owner's settings before and after the merge disagree, the more cautious
+    /// result counts.
     pub(crate) fn source(&self, live: Option<&Value>) -> Source {
         match live {
             Some(object) if self.owner.is_none() => Source::without_owner(object),

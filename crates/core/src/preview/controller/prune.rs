@@ -157,7 +157,8 @@ fn kept_by_argo(live: &Value, controller: &RootController) -> Option<String> {
     Some(format!("the live object is not tracked by `{name}`"))
 }
 
-/// Returns why the settings in Git alone keep an object that leaves it. `manifest` is its last version.
+/// Returns why an object that is removed from Git stays in the cluster, judging only by `manifest`
+/// and the owner's settings. `manifest` is the object's last version in Git.
 pub(crate) fn kept_by_settings(
     manifest: &Value,
     controller: &RootController,
@@ -210,7 +211,8 @@ pub(crate) fn possible_data_loss_warning(
     method: ApplyMethod,
     cause: &str,
 ) -> Option<Finding> {
-    // Secrets are read only on request, and each new value of a generated one replaces it.
+    // Do not warn about a Secret. Secrets are read only on request, and a generated Secret is
+    // replaced by a new one whenever its value changes.
     warn_about_data_loss(id, manifest, method, &format!(" {cause}, ")).filter(|_| !id.is_secret())
 }
 

@@ -12,8 +12,9 @@ static IMAGE: LazyLock<Regex> = LazyLock::new(|| {
 /// Matches the versions before 1.9, which replace an unset variable with an empty text.
 static LENIENT_VERSION: LazyLock<Regex> =
     LazyLock::new(|| Regex::new(r"^(0\.[0-9]+|1\.[0-8])$").expect("the pattern is constant"));
-/// The feature gate that makes older versions strict, and the kind that lets an operator choose the
-/// version.
+/// If Git has one of these names, Flux may be *strict*: it may refuse an unset variable. The first
+/// is the feature gate that makes older versions strict. The second is the kind that lets an
+/// operator choose the version of Flux.
 const OTHER_SETTINGS: [&str; 2] = ["StrictPostBuildSubstitutions", "FluxInstance"];
 
 /// The installations of Flux in a repository, on any site.
@@ -27,6 +28,7 @@ pub struct FluxInGit {
 impl FluxInGit {
     pub fn add_file(&mut self, content: &[u8]) {
         let has = |text: &str| memmem::find(content, text.as_bytes()).is_some();
+        // A kustomization may override the image's tag with `newTag`, which hides the version.
         let replaces_image = has("/kustomize-controller") && has("newTag");
         self.may_be_strict |= replaces_image || OTHER_SETTINGS.into_iter().any(has);
 
@@ -39,6 +41,7 @@ impl FluxInGit {
         }
     }
 
+    /// Returns whether every installation in Git replaces an unset variable with an empty text.
     /// Returns `false` if Git does not show the version.
     pub fn accepts_unset_variables(&self) -> bool {
         self.has_lenient_release && !self.may_be_strict

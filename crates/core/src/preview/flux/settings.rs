@@ -50,7 +50,8 @@ pub(crate) struct FluxSettings {
     /// Flux adds this name and namespace to every object as labels.
     pub(crate) identity: Option<OwnerName>,
     pub(crate) is_suspended: bool,
-    /// Whether an annotation keeps Flux from updating the `Kustomization` itself, as after a direct failover.
+    /// Whether an annotation keeps Flux from updating the `Kustomization` itself, as after a
+    /// failover that was applied without Git (`plan --direct`).
     pub(crate) is_ignored: bool,
     /// `spec.prune`.
     pub(crate) prune: Pruning,
@@ -88,8 +89,11 @@ impl FluxSettings {
             .filter(|source| source.kind == "GitRepository")
     }
 
-    /// Separates the text of a live `Kustomization` from what it has `in_git`. If Git has a
-    /// reference in the place of a value, that value may come from a Secret, and is dropped.
+    /// Records in `live_text` the variables, labels and annotations whose live values differ from
+    /// those of the `Kustomization` in Git.
+    ///
+    /// If Git defines a variable by a reference, such as another variable or ciphertext, the live
+    /// value may come from a Secret. The text from Git then replaces that value.
     pub(crate) fn compare_with_git(&mut self, in_git: &Value) {
         let variables = self.substitution.as_mut().map(|known| &mut known.variables);
         let sections = [

@@ -137,7 +137,8 @@ fn check_object(
     let mut before = pair.before.cloned().unwrap_or_default();
     substitution.apply(&mut before);
 
-    // Flux has a value for a variable that the object already uses.
+    // Find an unresolved field that the change edits. Skip it if the object already uses all of its
+    // variables in the base, because Flux must then have values for them.
     let old_text = before.to_string();
     let field = unresolved.iter().find(|field| {
         let text = after.pointer(&field.pointer).and_then(Value::as_str);

@@ -76,7 +76,8 @@ pub(crate) fn preview_object(pair: ManifestPair<'_>, context: &RootContext<'_>) 
         Ok(ReadResult::Found(live)) => previewer.preview_existing(live, &mut origins, &mut preview),
     }
 
-    // Settings that leeward does not evaluate can change a manifest. A deletion sends none.
+    // Settings that leeward does not evaluate can change the manifest that the controller sends, so
+    // the outcome is unknown. A deletion sends no manifest, and stays certain.
     if preview.action != ObjectAction::Delete
         && let Some(message) = previewer.unmodelled_reason()
     {
@@ -194,7 +195,8 @@ impl ObjectPreviewer<'_> {
         origins
     }
 
-    /// Adds what Git alone shows about an object that leaves this root.
+    /// Records why the object was not read. If it leaves this root, also reports what Git alone
+    /// shows about its deletion or its move.
     fn preview_unread(&self, error: RequestError, preview: &mut ObjectPreview) {
         preview.error = Some(error);
         let (Some(manifest), None) = (self.pair.before, self.pair.after) else {
@@ -230,6 +232,8 @@ impl ObjectPreviewer<'_> {
         let id = self.pair.id;
         let old_controller = self.old_controller();
 
+        // Where the controller has filled in a variable or decrypted a value, put the text from Git
+        // back into the live object. Otherwise such a field would count as drift.
         let mut comparable = origins.restore_references(live);
         if let Some(manifest) = self.pair.before {
             restore_string_data(&mut comparable, manifest, old_controller);

@@ -25,8 +25,8 @@ struct TlsMismatch {
 }
 
 impl PendingRestore {
-    /// Returns the storages, with the settings of a Job, for which only a connection shows whether
-    /// the Job trusts the certificate.
+    /// Returns the storages for which only a test connection can show whether a Job of the Restore
+    /// trusts the certificate. Each has the TLS settings of the Job instead of its own.
     pub fn storages_to_probe(&self, live: &LiveData) -> Vec<Storage> {
         self.backup_storages(live)
             .iter()
@@ -48,8 +48,9 @@ impl PendingRestore {
         backup_spec(self.cluster(live)?)?.storages.remove(name)
     }
 
-    /// Returns the storage of the backup or, if the Backup was not read, those that it may be on. A
-    /// Backup keeps its settings, so a correction in the same merge does not reach it.
+    /// Returns the storage of the backup or, if the Backup was not read, those that it may be on.
+    /// This uses the cluster from before the merge. A Backup keeps the settings that it has
+    /// recorded, so correcting the storage in the same merge does not help.
     fn backup_storages(&self, live: &LiveData) -> Vec<Storage> {
         let Some(spec) = backup_spec(self.cluster_before_merge(live).unwrap_or(&Value::Null))
         else {

@@ -15,7 +15,7 @@ struct BackupOrigin<'a> {
     name: &'a str,
     /// The known clusters that it may be.
     candidates: Vec<&'a KnownCluster>,
-    /// Whether only the name of the Backup suggests it.
+    /// Whether the cluster was only guessed from the name of the Backup.
     is_assumed: bool,
 }
 
@@ -125,8 +125,8 @@ impl<'a> Review<'a> {
     }
 }
 
-/// A destination ends with the name of its cluster and a time. Its server and folder tell clusters of the same
-/// name apart.
+/// Returns the cluster that wrote the backup at `destination`. A destination ends with the name of
+/// its cluster and a time. Its server and folder tell clusters of the same name apart.
 fn find_writer<'a>(
     destination: &'a str,
     endpoint: Option<&str>,

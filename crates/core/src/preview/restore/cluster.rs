@@ -157,7 +157,8 @@ impl Review<'_> {
             );
         }
 
-        // Kubernetes does not add volume claims to an existing StatefulSet.
+        // Check the cluster from before the merge too. Switching to volume claims in the same merge
+        // does not help, because Kubernetes does not add them to an existing StatefulSet.
         let running = self.restore.cluster_before_merge(self.live);
         let local_volume = |cluster| ServerSettings::from_cluster(cluster).local_volume;
         if let Some(volume) = running.and_then(local_volume).or(local_volume(cluster)) {

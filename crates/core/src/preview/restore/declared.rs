@@ -140,7 +140,8 @@ fn predict_manifest(cluster: &Cluster) -> Value {
     manifest
 }
 
-/// A manifest without a namespace gets it from its controller.
+/// Finds a manifest by kind and name, and prefers one in `namespace`. The namespace need not match,
+/// because a manifest without one gets it from its controller.
 fn find_manifest(
     objects: &[&Object],
     kind: &str,

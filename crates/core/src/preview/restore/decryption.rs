@@ -17,8 +17,9 @@ const INDIRECT_OPTIONS: &str =
     "the options for xbstream come from a Secret, a ConfigMap or a variable";
 
 impl Review<'_> {
-    /// Without `containerOptions` of its own, a Backup or a Restore gets those of the storage that
-    /// it names. A Restore never gets those of its Backup.
+    /// Compares the options with which the backup was written with those that the Restore uses to
+    /// read it. Without `containerOptions` of its own, a Backup or a Restore gets those of the
+    /// storage that it names. A Restore never gets those of its Backup.
     pub(super) fn check_decryption(&mut self, spec: &BackupSpec) {
         let restore = self.restore;
         let Some(backup) = restore.backup(self.live) else {
@@ -138,6 +139,7 @@ impl Review<'_> {
     }
 }
 
+/// Returns whether `key` is a variable that reaches xbstream without being replaced by its value.
 /// Kubernetes expands only the form `$(NAME)`, and the operator's scripts expand nothing.
 fn is_unexpanded_variable(options: &Value, key: &str) -> bool {
     let Some(name) = referenced_variable(key) else {
@@ -146,7 +148,8 @@ fn is_unexpanded_variable(options: &Value, key: &str) -> bool {
     if key.contains("$(") {
         !XBSTREAM.expands(options, name)
     } else {
-        // A literal key may also start with `$`.
+        // A literal key may also start with `$`, so count it as a variable only if `env` has that
+        // name.
         variables(options).any(|variable| variable["name"] == name)
     }
 }

@@ -7,7 +7,7 @@ use crate::model::backup_destination::BackupDestination;
 #[derive(Clone)]
 pub struct KnownCluster {
     pub name: String,
-    /// Tells it from a cluster of the same name in another root.
+    /// The name for messages, which distinguishes clusters of the same name in different roots.
     pub display_name: String,
     /// Whether it shares the site and the namespace of the Restore.
     pub is_neighbour: bool,

@@ -64,8 +64,9 @@ impl PendingRestore {
             .extend(findings);
     }
 
-    /// Checks whether the operator can carry out the Restore. Returns the findings, and the reasons
-    /// why conditions that it depends on are open. Each reason starts with its condition.
+    /// Checks whether the operator can carry out the Restore. Returns the findings, and an error
+    /// for each required condition that could not be checked. The message of each error starts with
+    /// the condition.
     pub(crate) fn review_execution(
         &self,
         live: &LiveData,

@@ -33,7 +33,8 @@ pub struct PendingRestore {
     pub(super) manifest: Value,
     /// `None` if Git is not known to deploy the cluster to the Restore's site.
     pub declared_cluster: Option<DeclaredCluster>,
-    /// Without such a cluster, the names of those that Git does deploy there.
+    /// If `declared_cluster` is `None`, the names of the clusters that Git does deploy to that
+    /// site.
     pub other_clusters: Vec<String>,
     /// The namespaces and names of the Secrets that the changed roots provide.
     pub(super) declared_secrets: Arc<BTreeSet<(Option<String>, String)>>,
@@ -275,7 +276,8 @@ fn list_backups(change: &ChangedRoot) -> BTreeMap<String, String> {
         .collect()
 }
 
-/// The operator remembers a restore only in the status of its object, so a new object runs again.
+/// Warns if the controller may create the Restore again, which erases the data again. The operator
+/// remembers a restore only in the status of its object, so a new object runs again.
 fn warn_about_repetition(
     manifest: &Value,
     preview: &ObjectPreview,

@@ -31,6 +31,8 @@ enum Target<'a> {
 }
 
 impl PendingRestore {
+    /// Parses the point at which the replay ends.
+    ///
     /// # Errors
     /// Returns the correction for an invalid `pitr`.
     fn target(&self) -> Result<Target<'_>, &'static str> {
@@ -135,7 +137,8 @@ impl Review<'_> {
             return;
         }
 
-        // A bucket that shows the backup's own transactions overrules the manifests.
+        // The manifests may suggest that the binlogs belong to another cluster. Skip that check if
+        // the bucket shows that the binlogs continue the backup.
         if !self.has_continuing_binlogs() && self.check_binlog_owner() {
             return;
         }

@@ -14,6 +14,7 @@ pub(super) struct Review<'a> {
     pub(super) evidence: &'a RestoreEvidence,
     pub(super) versions: RestoreVersions,
     pub(super) findings: Vec<Finding>,
+    /// The required conditions that could not be checked, each with the reason.
     pub(super) open_conditions: Vec<RequestError>,
 }
 
@@ -69,7 +70,8 @@ impl<'a> Review<'a> {
         ));
     }
 
-    /// Like [`Self::skip`], for a condition without which the cluster is not ready.
+    /// Like [`Self::skip`], for a required condition. It is also added to `open_conditions`, which
+    /// `leeward check` reports.
     pub(super) fn leave_open(&mut self, condition: &str, reason: &str) {
         self.skip(condition, reason);
         let message = format!("{condition}: {reason}");
@@ -77,6 +79,8 @@ impl<'a> Review<'a> {
             .push(RequestError::new(ErrorReason::NotModelled, message));
     }
 
+    /// Like `skip`, for a condition whose input was not read. If the read has failed, the condition
+    /// is also added to `open_conditions`.
     pub(super) fn skip_unread(&mut self, condition: &str, error: &RequestError) {
         let message = format!("{condition}: {}", error.message);
         let note = Finding::note(ids::NOT_CHECKED, message.clone());

@@ -223,7 +223,8 @@ impl Review<'_> {
                     ),
                     "create it in the namespace of the Restore",
                 ),
-                // If not even the cluster was read, a flag for Secrets does not help.
+                // Leave out the error's hint. If not even the cluster was read, the flag that reads
+                // Secrets does not help.
                 ReadResult::Unread(_) if restore.live_cluster(self.live).is_none() => {
                     self.skip(
                         &format!("whether Secret `{}` exists", Resolved::new(&id.name)),

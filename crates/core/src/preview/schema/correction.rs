@@ -9,7 +9,8 @@ use super::{SchemaNode, ValueType};
 use crate::model::name::closest_name;
 use crate::model::substitution::has_variable_or_placeholder;
 
-/// A newer operator is unlikely to add a field that is so close to an existing one.
+/// The largest edit distance at which an unknown field counts as a typo of a known one. A newer
+/// operator is unlikely to add a field that is so close to an existing one.
 const MAX_TYPO_DISTANCE: usize = 2;
 
 /// These fields describe the block that holds them, so the same name in another block means something
@@ -34,6 +35,8 @@ pub(super) struct Correction {
     pub(super) is_missing: bool,
 }
 
+/// Returns the fix for an unknown field, if there is a likely one.
+///
 /// `may_be_new` says whether an operator that leeward does not know may have added the field. Only
 /// a typo is then corrected.
 pub(super) fn find_correction(field: &UndeclaredField<'_>, may_be_new: bool) -> Option<Correction> {
@@ -198,8 +201,8 @@ fn has_entries(value: &Value) -> bool {
     }
 }
 
-/// Returns whether a field of this type can have the meaning of `value`. A scalar can become the item
-/// of a list of scalars. Otherwise, it shares nothing but the name with a list or a mapping.
+/// Returns whether `value` could be meant for a field with the schema `node`. A list or a mapping
+/// fits only a list or a mapping. A scalar fits a scalar, or a list of scalars.
 fn can_hold(node: &SchemaNode, value: &Value) -> bool {
     let takes_scalar =
         |node: &SchemaNode| !matches!(node.shape.value_type, ValueType::Object | ValueType::List);

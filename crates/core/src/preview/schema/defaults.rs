@@ -46,8 +46,8 @@ pub(super) fn remove_nulls(value: &mut Value, node: &SchemaNode) {
 
 /// Removes the undeclared fields at any depth below an object that preserves unknown fields.
 ///
-/// The field manager passes that setting down, so it accepts these fields. Pruning does not, so they
-/// are never stored.
+/// A server-side apply accepts these fields, because its validation applies that setting to all
+/// nested objects. The API server's pruning of unknown fields does not, so they are never stored.
 pub(super) fn remove_tolerated_fields(value: &mut Value, node: &SchemaNode) {
     if node.shape.preserves_unknown_fields {
         for_each_child(value, node, &remove_undeclared_fields);

@@ -123,10 +123,13 @@ fn check_object(
     let mut findings = Vec::new();
     if let Some(own) = crd.or_else(|| embedded_schema(kind, version)) {
         let mut undeclared = BTreeSet::from_iter(own.undeclared_fields(object));
-        // A newer operator can have a new field, and an older one a field that was removed since.
+        // Keep only the fields that both schemas lack: a newer operator can have a new field, and
+        // an older one a field that was removed since. This leaves in `undeclared` the fields that
+        // only the newest schema has.
         fields.retain(|field| undeclared.remove(&field.path));
 
-        // `crVersion` alone does not show that the operator is too old for the remaining fields.
+        // Warn about those fields only if the operator's own version is known. `crVersion` alone
+        // does not show that the operator is too old for them.
         if versions.operator == Some(version) {
             findings.extend(undeclared.iter().map(|path| {
                 let message = format!(
