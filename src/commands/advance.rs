@@ -31,7 +31,8 @@ pub(super) fn run(
     let request = to_request(args);
     let result = advance::run(&request, now, on_progress);
 
-    // A dry run rescues nothing, so it must not count as a sign of life.
+    // Push no metrics for a dry run. It protects no backups, so monitoring must not count it as a
+    // run of the job.
     if let Some(monitoring) = monitoring.filter(|_| !request.is_dry_run) {
         let interval = monitoring.interval();
         let metrics = match &result {
@@ -58,7 +59,7 @@ pub(super) fn run(
         Some(error) if format == Format::Json => {
             CommandOutput::success(to_failure_json(&request.repository, error, &outcome))
         }
-        // Without `--wait`, a scheduler starts the next run.
+        // Suggest the next run only with `--wait`. Without it, a scheduler starts that run.
         None if args.mode.wait => add_next_run(
             CommandOutput::from_report(&outcome, format),
             &outcome.report,
@@ -74,7 +75,8 @@ pub(super) fn run(
     })
 }
 
-/// Gives the site of this run to the command that disables an old key.
+/// Adds the flags of this run, such as `--context`, to each suggested `leeward key` command that
+/// disables an old key.
 fn complete_key_hints(report: &mut AdvanceReport, session: &Session<'_>) {
     let clusters = report.clusters.iter_mut();
     for hint in clusters.flat_map(|cluster| &mut cluster.progress.hints) {
@@ -92,7 +94,8 @@ fn add_next_run(
 ) -> CommandOutput {
     let results = report.clusters.iter().map(|cluster| &cluster.progress);
     let steps = session.complete_steps(Vec::from_iter(by_hand::step_after_advance(results)));
-    // Beyond waiting, the report itself says what comes first.
+    // In a state more urgent than `Waiting`, the report already names a first step, so the command
+    // is labelled "Then" instead of "Next".
     output.with_steps(&steps, report.state > AdvanceState::Waiting)
 }
 

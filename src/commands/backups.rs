@@ -93,7 +93,8 @@ fn run_verification(
             access,
         }),
     };
-    // Variables can set the flags of `--url` without it, and then they must not be repeated.
+    // Environment variables can set the flags that belong to `--url` even if `--url` is not used. A
+    // suggested command must not repeat them in that case.
     let unused_flags: &[&str] = match source {
         VerificationSource::Url(_) => &[],
         VerificationSource::Live(_) => &[

@@ -31,7 +31,8 @@ pub(super) fn run(
     workspace.update_live_selectors(&mut request.options.subject.clusters);
     if !request.has_evidence() {
         let has_contexts = workspace.has_configured_contexts();
-        // CI jobs and `ssh` attach a pipe even if nothing is written to it.
+        // CI jobs and `ssh` attach a pipe even if nothing is written to it. So if the pipe is empty
+        // and contexts are configured, diagnose the live clusters instead.
         if is_stdin_piped() && !(has_contexts && is_stdin_empty()) {
             // As in `--log -`.
             request.logs = vec!["-".into()];
@@ -47,7 +48,8 @@ pub(super) fn run(
     }
     Ok(match outcome {
         AllOutcome::One(mut one) => {
-            // The same command can only find something new after the user has removed the cause.
+            // If the suggested command repeats this run, label it "Later". It can find something
+            // new only after the user has removed the cause.
             let is_repetition = |next: &mut Hint| format.is_text() && session.is_repeated_by(next);
             let steps = match one.report.next.take_if(is_repetition) {
                 Some(Hint::Command(command)) => vec![UserStep::RunLater(*command)],

@@ -11,14 +11,18 @@ use crate::workflow::diagnose::{AllOutcome, DiagnoseRequest};
 /// Where Git has the diagnosed clusters.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Source {
-    /// This includes a repository that cannot be read, which the suggested command then explains.
+    /// The default, which needs no further flags. It also applies if the repository cannot be read,
+    /// because the suggested command then reports that error.
     Kustomization,
     /// A controller deploys a folder that has no kustomization yet.
     PlainFolder,
+    /// Git was read completely, and has none of the named clusters.
     Nowhere,
 }
 
-/// Makes each suggested recovery record the cause. A program passes the JSON to `--diagnosis` instead.
+/// Adds `--diagnosis live` or `--reason` to each suggested `plan` or `propose`, so that the
+/// incident records the cause. A cluster that Git lacks gets `plan --manual` instead. This is only
+/// for text output, because a program passes the JSON to `--diagnosis`.
 pub(super) fn complete_recoveries(
     outcome: &mut AllOutcome,
     request: &DiagnoseRequest,

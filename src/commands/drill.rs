@@ -23,7 +23,7 @@ pub(super) fn run(
         access: args.api_server.to_kube_options(build.timeout),
         cluster: args.cluster.clone(),
         is_dry_run: args.dry_run,
-        // A dry run would wait for its own steps.
+        // Ignore `--wait` in a dry run, which would wait for steps that it never takes.
         waits: args.wait && !args.dry_run,
     };
 

@@ -18,7 +18,8 @@ pub struct ErrorAdvice {
 }
 
 impl ErrorAdvice {
-    /// Like `fit_hint`, but a command also gets the site, the forge and the rights of `line`.
+    /// Like `fit_hint`, but a suggested command also inherits the flags of `line` that select the
+    /// site and the forge, and that allow reading Secrets.
     pub fn new(line: &CommandLine, hint: &Hint) -> Self {
         match fit_hint(line.command.name(), &line.command.repository(), hint) {
             Some(Hint::Flags(flags)) => Self {
@@ -37,7 +38,8 @@ impl ErrorAdvice {
 fn apply_flags(line: &CommandLine, flags: &Arguments) -> Option<SuggestedCommand> {
     let command = line.typed.corrected(flags)?;
 
-    // Stage resume is refused without a backup, which `advance` takes first.
+    // Suggest `advance` instead of `propose --stage resume`. That stage is refused without a
+    // successful backup, and `advance` takes one first.
     if command.is_leeward(Subcommand::Propose)
         && flags.value_of(Flag::STAGE) == Some(Stage::Resume.as_str())
     {

@@ -18,6 +18,8 @@ use crate::workflow::recovery::SavedDiagnosis;
 /// The value of `--diagnosis` that stands for a new diagnosis, unless a file has this name.
 pub(super) const LIVE_DIAGNOSIS: &str = "live";
 
+/// Diagnoses the live clusters that `args` select, and keeps the results that show a cause.
+///
 /// # Errors
 /// Fails if no cluster can be read, or none has a failure with a known cause.
 pub(super) fn diagnose_for_recovery(

@@ -92,14 +92,15 @@ fn exit_meaning(exit_code: u8, outputs: &StepOutputs) -> &'static str {
     }
 }
 
-/// Uses the syntax for multiline values, which is like a here-document.
+/// Formats the step outputs in GitHub's syntax for multiline values, which is like a here-document.
 fn format_github_outputs(values: &[(&str, String)], delimiter: &str) -> String {
     let line =
         |(name, value): &(&str, String)| format!("{name}<<{delimiter}\n{value}\n{delimiter}\n");
     values.iter().map(line).collect()
 }
 
-/// The prefix is `PROPOSAL_`, because later jobs would read `LEEWARD_` variables as flags.
+/// Formats the outputs as variables with the prefix `PROPOSAL_`. With `LEEWARD_`, later jobs would
+/// read them as flags.
 fn format_dotenv(values: &[(&str, String)]) -> String {
     let line = |(name, value): &(&str, String)| {
         let variable = name.to_ascii_uppercase().replace('-', "_");

@@ -60,7 +60,7 @@ fn preview_and_comment(
         ..CommandOutput::from_report(&report, format)
     };
     if output.failure.is_none() && exit_code == CHANGES_FOUND && !args.comment.comment {
-        // The name can start with a remote.
+        // Remove a remote such as `origin/` from the start of the branch name.
         let name = &report.head.name;
         let branch = &name[name.rfind("leeward/").unwrap_or_default()..];
         let steps = session.complete_steps(session.steps_for_branch(branch, None));
@@ -84,7 +84,8 @@ fn preview_and_comment(
         kind: "preview",
         branch: &report.head.name,
         search: PullSearch::OpenOnly,
-        // An earlier comment must not keep its warnings.
+        // If nothing changes, post no new comment. Still update an earlier one, so that it does not
+        // keep outdated warnings.
         only_updates: exit_code == 0,
     };
     comment_step.post_if_requested(
@@ -100,7 +101,8 @@ fn preview_and_comment(
     Ok((output, step_outputs))
 }
 
-/// Jobs that differ in `--context`, `--cluster` or `--git-only` keep separate comments.
+/// Returns the key that identifies this job's comment. Jobs that differ in `--context`, `--cluster`
+/// or `--git-only` keep separate comments.
 fn comment_scope(args: &PreviewFlags) -> String {
     let context = args.live.api_server.context.as_deref().unwrap_or_default();
     let clusters: BTreeSet<&str> = args.change.cluster.iter().map(String::as_str).collect();

@@ -145,7 +145,7 @@ pub(super) fn to_recovery_request(
 }
 
 fn read_diagnosis_file(path: &Path, args: &RecoveryArgs) -> anyhow::Result<SavedDiagnosis> {
-    /// A list has about 10 KiB for each cluster.
+    /// A saved list of diagnoses has about 10 KiB for each cluster.
     const MAX_BYTES: u64 = 64 << 20;
 
     files::read_text(path, MAX_BYTES, SavedDiagnosis::source_command())

@@ -1,4 +1,5 @@
-//! Passes the repository, the site, the forge and the rights of a run on to the commands that it suggests.
+//! Passes the flags of a run on to the commands that it suggests: those that select the repository,
+//! the site and the forge, and those that allow reading Secrets.
 
 use std::cell::OnceCell;
 use std::collections::BTreeSet;
@@ -153,7 +154,8 @@ impl<'a> Session<'a> {
         steps.into_iter().map(complete).collect()
     }
 
-    /// A repository that cannot be read has failed the command already, or is not needed.
+    /// Returns the repository, if it can be opened. An error is ignored, because the command has
+    /// either failed with it already or needs no repository.
     fn repository(&self) -> Option<&Repository> {
         self.workspace.repository().ok()
     }

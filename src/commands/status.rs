@@ -53,7 +53,8 @@ fn to_output(
     if format.is_text() {
         steps = session.complete_steps(choose_steps(&report, session));
         if !steps.is_empty() {
-            // `advance` does not repair an overlay or a build.
+            // The steps replace the single commands. Keep only the commands that repair an overlay
+            // or a build, which `advance` does not do.
             let entries = report.incidents.iter();
             let broken = entries.filter(|entry| !entry.is_on_track());
             let repairs: Vec<&Hint> = broken.filter_map(|entry| entry.next.as_ref()).collect();
@@ -154,7 +155,8 @@ fn to_key_options(args: &StatusArgs) -> KeyOptions {
         .iter()
         .map(|value| CredentialsFile::parse(value));
 
-    // For `diagnose`, a file in the variable that names no storage has the keys of the failed one.
+    // Ignore a file from an environment variable if it names no storage. It is meant for
+    // `diagnose`, where it has the keys of the failed storage, not those of the destination.
     let is_for_status = |file: &CredentialsFile| {
         is_wanted(&file.path) && (file.storage.is_some() || !keys.are_files_from_variables)
     };

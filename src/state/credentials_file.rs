@@ -5,7 +5,8 @@ use std::path::{Path, PathBuf};
 /// A file with S3 keys.
 #[derive(Debug, Clone)]
 pub(crate) struct CredentialsFile {
-    /// The storage to which the keys belong. `None` means the one that fails.
+    /// The storage to which the keys belong. `None` leaves that to the command: `diagnose` assumes
+    /// the storage that fails, and `status` the incident's destination.
     pub(crate) storage: Option<String>,
     pub(crate) path: PathBuf,
 }

@@ -26,7 +26,8 @@ const FILE_ADVICE: &str = "check the address, which must need no login";
 pub(super) struct FetchLimits {
     /// For each request.
     pub(super) request: Duration,
-    /// For all remotes of the folders in which nothing suggests a cluster, taken together.
+    /// The total time for the remotes of all folders that show no sign of a cluster. `None` gives
+    /// those remotes the usual limit for each request.
     pub(super) optional: Option<Duration>,
 }
 
@@ -92,7 +93,8 @@ impl Fetcher {
             return Ok(RemoteFiles::from_file(address, content));
         };
 
-        // At the URL of a folder, a forge serves a web page or an error.
+        // The address may name a file or a folder in a Git repository. Accept the download only if
+        // it has manifests, because a forge serves a web page or an error at the URL of a folder.
         match address.file_url().map(download) {
             Some(Ok(content)) if has_manifests(&content) => {
                 Ok(RemoteFiles::from_file(address, content))
@@ -109,7 +111,7 @@ impl Fetcher {
     ) -> anyhow::Result<RemoteFiles> {
         let key = (base.repository.clone(), base.revision.clone());
         let commit = self.commits.get_or_init(key, || {
-            // `build` also works outside a repository.
+            // The local clone is optional, because `leeward build` also works outside a repository.
             let clone = self.repository.handle().ok();
             self.unless_stalled(address, deadline, |timeout| {
                 FetchedCommit::fetch(clone, &base.repository, &base.revision, timeout)
@@ -177,7 +179,7 @@ fn has_manifests(content: &[u8]) -> bool {
         .any(|document| document["kind"].is_string())
 }
 
-/// Fetches nothing, because of the flag that it names.
+/// Refuses every fetch. The field is the flag that has turned fetching off, for the error message.
 pub(super) struct NoRemotes(pub(super) &'static str);
 
 impl RemoteSource for NoRemotes {

@@ -4,7 +4,8 @@ use crate::git::{BlobCache, RemoteUrlCache, Repository};
 use std::path::{Path, PathBuf};
 use thread_local::ThreadLocal;
 
-/// A libgit2 handle cannot be shared, so each thread opens its own on first use.
+/// A repository with one handle for each thread. A libgit2 handle cannot be shared, so each thread
+/// opens its own on first use.
 pub(super) struct SharedRepository {
     path: PathBuf,
     handles: ThreadLocal<Repository>,

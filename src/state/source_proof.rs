@@ -41,7 +41,8 @@ impl Deployment {
 }
 
 impl Sites {
-    /// Returns the answer for each source. Only Git is used for one that has no observation.
+    /// Decides for each source whether its files really deploy the cluster. A cluster that has no
+    /// observation is judged from Git alone.
     pub(crate) fn find_provenances(
         &self,
         sources: &[Source<'_>],
@@ -67,7 +68,7 @@ impl Sites {
                 ..flags.clone()
             }) {
                 Ok(client) => SiteObjects::read(&client, &sources, observations)?,
-                // The observations have the same error.
+                // Ignore the error, because the observations already report it.
                 Err(_) => SiteObjects::default(),
             };
             sites.push((site, sources));

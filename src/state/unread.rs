@@ -81,7 +81,8 @@ impl UnreadSource {
             && is_live_key(Selector::new(&self.name))
     }
 
-    /// Returns whether this key names one of the `live` clusters, or a site that `flags` leave out.
+    /// Returns whether this source is a key of `leeward.yaml` that needs no report, because it
+    /// names one of the `live` clusters, or a cluster on a site that `flags` leave out.
     pub(crate) fn is_resolved_key<'a>(
         &self,
         config: &Config,

@@ -31,7 +31,8 @@ pub(crate) struct Workspace {
     /// The value of `--base`.
     base_revision: Option<String>,
     base: OnceLock<anyhow::Result<Arc<Deployment>>>,
-    /// The commit in which flags were looked up. It is kept because it is usually the base.
+    /// The commit in which `update_selectors` has looked up the values of flags. It is kept because
+    /// it is usually the base, which can then reuse its builds.
     base_of_flags: OnceLock<Option<Arc<Deployment>>>,
 }
 
@@ -54,8 +55,9 @@ impl Workspace {
         Self::with_limits(repository, BuildOptions::default(), limits)
     }
 
-    /// Like [`Self::with_timeout`], but hardly waits for the remotes of a folder in which nothing
-    /// suggests a cluster. The command finds such a cluster on its site anyway.
+    /// Like [`Self::with_timeout`], but waits only a tenth of `timeout` for the remotes of folders
+    /// that show no sign of a cluster. If such a folder has one, the command finds it on its site
+    /// anyway.
     pub(crate) fn for_live_clusters(repository: &RepositoryOptions, timeout: Duration) -> Self {
         let limits = FetchLimits {
             request: timeout,
@@ -228,7 +230,8 @@ impl Workspace {
     /// Replaces each value of `--cluster` or `--exclude` that is the former id of a cluster.
     pub(crate) fn update_selectors<'a>(&self, selectors: impl IntoIterator<Item = &'a mut String>) {
         for selector in selectors {
-            // `Self::base` would fix the commit before the command has fetched it.
+            // Do not call `Self::base`, which would pin the base commit before the command has
+            // fetched the branch.
             let deployment = self.base_of_flags.get_or_init(|| {
                 let revision = self.repository().ok()?.base(self.base_revision.as_deref());
                 Some(self.deployment(&revision.ok()?))

@@ -47,6 +47,7 @@ impl BuildKey {
 
 pub(super) struct CachedBuild {
     pub(super) output: anyhow::Result<Arc<BuildOutput>>,
-    /// Has the notes of this build alone.
+    /// The builder that ran this build and no other, so that its notes can be added to each report
+    /// that uses the output.
     pub(super) builder: Builder,
 }

@@ -70,7 +70,8 @@ impl Deployment {
     /// Like [`Self::load_clusters`], but misses no cluster because of the load restrictor. No report
     /// lists this build.
     pub(crate) fn load_clusters_unrestricted(&self, root: &Root) -> anyhow::Result<Vec<Cluster>> {
-        // The restrictor changes no output, so the build that other callers need is tried first.
+        // Try the root's own restrictor first, because other callers share that cached build. If it
+        // succeeds, its output is the same as without the restrictor.
         match self.load_clusters(root, &self.builder) {
             Err(error) if may_be_restricted(root.restrictor, &error) => {
                 self.load_clusters(&without_restrictor(root), &self.builder)
@@ -112,7 +113,8 @@ impl Deployment {
     }
 }
 
-/// Returns whether the load restrictor may have caused `error`. A timeout would only be repeated.
+/// Returns whether the load restrictor may have caused `error`, so that a build without it is worth
+/// trying. That is not so for a timeout, which would only happen again.
 pub(crate) fn may_be_restricted(restrictor: Restrictor, error: &anyhow::Error) -> bool {
     restrictor != Restrictor::None && kind_of(error) == FailureKind::Refused
 }

@@ -18,7 +18,8 @@ pub(crate) struct ClusterSet {
     pub(crate) clusters: Vec<Cluster>,
     /// The indices into `clusters` for each `NAMESPACE/NAME`.
     pub(super) by_name: BTreeMap<String, Vec<usize>>,
-    /// The names that `leeward.yaml` has for the clusters of other roots.
+    /// The `NAMESPACE/NAME` of each cluster in `leeward.yaml` whose root has none of `clusters`.
+    /// Such a cluster may still exist, so its name is not unique.
     pub(super) unbuilt_names: BTreeSet<String>,
     /// `leeward.yaml`.
     pub(super) config: Config,

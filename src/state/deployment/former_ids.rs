@@ -145,7 +145,8 @@ impl Deployment {
     fn load_former_clusters(&self, root: &Root) -> anyhow::Result<Vec<Cluster>> {
         let build = |root: &Root| self.build_cluster_manifests(root, &self.builder);
         let without_settings = root.with_only_owner(None);
-        // The first build is the current one too, unless the owner has settings.
+        // Unless the owner has build settings, the first attempt is also the root's current build,
+        // and so comes from the cache.
         let built =
             build(&without_settings).or_else(|_| build(&without_restrictor(&without_settings)))?;
         parse_clusters(root, &apply_flux_changes(built, root))

@@ -73,7 +73,8 @@ pub(crate) struct Deployment {
     repository: Arc<SharedRepository>,
     /// For the builds that no report lists.
     builder: Builder,
-    /// Empty except in a preview, so that the id of a cluster depends only on Git.
+    /// The live Applications that `ApplicationSet` objects have generated. Empty except in a
+    /// preview, so that the id of a cluster depends only on Git.
     live_applications: LiveApplications,
     paths: Cached<Vec<(String, Entry)>>,
     stored_config: Cached<Config>,
@@ -127,7 +128,8 @@ impl Deployment {
         }
     }
 
-    /// Adds the owners that Git does not settle. Call this before anything is read.
+    /// Adds the live Applications that an `ApplicationSet` has generated, for the owners that
+    /// leeward cannot fully resolve from Git. Call this before anything is read.
     pub(crate) fn with_live_applications(self, live_applications: LiveApplications) -> Self {
         Self {
             live_applications,
@@ -215,12 +217,13 @@ impl Deployment {
         Ok((inventory, self.readers()?))
     }
 
-    /// While a large commit is indexed, a second thread reads its files and then calls `prepare`.
+    /// Returns the inventory. While a large commit is indexed, a second thread preloads its files
+    /// and then calls `prepare`. For a small commit, or on one core, `prepare` is not called.
     fn inventory_beside(&self, prepare: impl FnOnce() + Send) -> anyhow::Result<&Inventory> {
         cached(&self.inventory, || {
             let take_inventory = || {
                 self.with_index(|index| {
-                    // Most of the work is the index, so take this result from it too.
+                    // Building the index is most of the work, so compute the deployers from it too.
                     self.deployers.get_or_init(|| index.deployers());
                     index.inventory(&[])
                 })
@@ -297,15 +300,16 @@ impl Deployment {
         }
     }
 
-    /// Answers a question that the inventory cannot. Each call indexes the commit again, because the
-    /// index holds the text of all kustomizations.
+    /// Runs `query` on an index of the commit, for data that the inventory lacks. The index is not
+    /// cached, because it holds the text of all kustomizations.
     pub(crate) fn with_index<T>(
         &self,
         query: impl FnOnce(&IndexedTree<'_>) -> anyhow::Result<T>,
     ) -> anyhow::Result<T> {
         let tree = self.tree()?;
         let (paths, remotes) = (self.paths()?, tree.remote_addresses()?);
-        // Discovery works without the settings, and the workflows report the invalid file.
+        // If `leeward.yaml` is invalid, use the defaults. Discovery works without the settings, and
+        // the workflows report the invalid file.
         let defaults = Config::default();
         let config = self.stored_config().unwrap_or(&defaults);
         let mut index =

@@ -25,7 +25,8 @@ pub fn read_clusters(root: &Root, built: &BuildOutput) -> anyhow::Result<Vec<Clu
     Ok(clusters)
 }
 
-/// Tells the filter which settings Git shows for the clusters that no root builds.
+/// Tells the `SecretFilter` which settings Git shows for the clusters that no root builds, so that
+/// it does not hide them.
 pub(super) fn declare_unmanaged(inventory: &Inventory) {
     let clusters = inventory.unmanaged.iter();
     for backup in clusters.filter_map(|cluster| cluster.backup.as_ref()) {
@@ -33,7 +34,8 @@ pub(super) fn declare_unmanaged(inventory: &Inventory) {
     }
 }
 
-/// Like [`read_clusters`], for a build that is not deployed, and so says nothing about secrets.
+/// Like [`read_clusters`], but does not declare the clusters to the `SecretFilter`. Use it for a
+/// build that is not deployed, which does not show which live values are secret.
 pub(super) fn parse_clusters(root: &Root, built: &BuildOutput) -> anyhow::Result<Vec<Cluster>> {
     let namespace = root.owners().find_map(|owner| owner.namespace.as_deref());
 

@@ -110,8 +110,8 @@ pub(crate) fn overlay_digest(
 /// Extracts the settings that decide where backups go from a file of an overlay.
 ///
 /// The stage and the cause are ignored, so a backup from stage protect still counts after stage
-/// resume. A planned move tests its storages before it switches the schedules, so only the storages
-/// count for it.
+/// resume. A planned move tests its storages before it switches the schedules, so only the patch
+/// operations on storages count for a move.
 fn destination_settings(bytes: &[u8], action: Action) -> Option<Value> {
     let mut value = yaml::parse_documents(std::str::from_utf8(bytes).ok()?)
         .ok()?

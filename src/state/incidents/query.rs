@@ -34,7 +34,8 @@ impl ProposalQuery {
     }
 
     /// Returns the id of the named incident, or else of the only one that is open and not
-    /// superseded by a later one. `merged` has the incidents of the base branch, and `links` theirs.
+    /// superseded by a later one. `merged` has the incidents of the base branch, and `links` pairs
+    /// each buffer among them with the failover after it.
     pub(super) fn select_incident(
         &self,
         repository: &Repository,

@@ -397,7 +397,8 @@ impl<'a> IncidentSearch<'a> {
     }
 }
 
-/// Marks the reverts as harmless after which another incident of the storage has run to its end.
+/// Marks a revert as harmless if another incident for the same cluster and storage has run to its
+/// end since then.
 fn clear_settled_reverts(removed: &mut [IncidentRecord]) {
     let mut reverted = Vec::new();
     let mut finished: BTreeMap<_, Vec<_>> = BTreeMap::new();

@@ -5,7 +5,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use crate::kubernetes::{KubeClient, KubeOptions, PortForwards};
 
-/// An idle client keeps its sockets, which count against the limit of open files.
+/// The most clients that are kept for reuse. An idle client keeps its sockets, which count against
+/// the limit of open files.
 const MAX_IDLE_CLIENTS: usize = 16;
 
 /// The connections and the port forwards of one command. Clones share them.

@@ -34,7 +34,8 @@ pub(super) struct ImplicitOptions {
 
 impl ImplicitOptions {
     pub(super) fn apply_to(self, request: &mut RecoveryRequest) {
-        // Anyone may push a branch, so a server that only the branch names gets no signed request.
+        // Anyone may push a branch. So use no keys if only the branch defines the S3 target, and
+        // its server gets no signed request.
         if matches!(self.inline_target, Some(Target::S3(_))) {
             request.keys = KeyOptions::default();
         }
@@ -182,7 +183,8 @@ impl<'a> BranchFiles<'a> {
         })
     }
 
-    /// Returns `None` if the patch adds no storage.
+    /// Reconstructs the target from the patch of an overlay. Returns `None` if the patch adds no
+    /// storage.
     fn read_target(&self, overlay: &FoundIncident) -> anyhow::Result<Option<Target>> {
         let FoundIncident { folder, incident } = overlay;
         let tree = self.workspace.repository()?.tree(self.tip)?;

@@ -128,7 +128,8 @@ pub(super) fn commit_recovery(
                 check_pull_request_base(remote, push, &branch, &recovery.base.name)?;
             }
 
-            // Encrypted Secrets are no part of the plan, so they only have to build.
+            // The encrypted Secrets of a new key are not part of the plan, so only check that the
+            // commit builds with them. The stricter check below uses their original content.
             let original_secrets = recovery.original_secret_files();
             if !original_secrets.is_empty() {
                 recovery.prove_edited_branch(prepared.files(), &recovery.base.commit)?;

@@ -138,7 +138,8 @@ pub(super) fn push_recovery(
     })
 }
 
-/// Keeps `commit` from being merged unseen, if it changes a branch that has an open pull request.
+/// Cancels auto-merge on the branch's open pull request if `commit` changes the branch, so that the
+/// forge does not merge a commit that nobody has reviewed.
 fn cancel_auto_merge(
     remote: &Remote<'_>,
     push: &PushOptions,
@@ -154,7 +155,8 @@ fn cancel_auto_merge(
     {
         return Ok(());
     }
-    // Without a token, this is a plain push. The step that opens the pull request reports that.
+    // If there is no connection to the forge, for example without a token, push anyway. The step
+    // that opens the pull request reports the error.
     let project = detect_project(remote, options.forge);
     let Ok(forge) = project.and_then(|project| connect(project, push.timeout)) else {
         return Ok(());

@@ -1,8 +1,11 @@
 //! Plans an open pull request again, and updates its branch and its description.
 //!
-//! A push calls for a new review, so the branch moves only if its merge would conflict or no longer
-//! give the plan. Before that, the same options have to give the branch on the commit where it left
-//! the base. That shows that they are the options of whoever proposed it.
+//! A push calls for a new review. So the branch is updated only if merging it would conflict, or
+//! would no longer produce the planned settings.
+//!
+//! Git does not record the options of the original proposal, so they are inferred from the branch.
+//! Before an update, a plan with those options has to reproduce the branch on the commit where it
+//! left the base. That shows that they are the original options.
 //!
 //! A forge may keep approvals after a push, so the caller has to announce the new plan.
 
@@ -30,7 +33,7 @@ use crate::workflow::recovery::{
 
 /// An open pull request whose branch is at `tip`.
 pub(crate) struct OpenProposal<'a> {
-    /// Its base is the fetched one.
+    /// The workspace, whose base is the newly fetched base branch.
     pub(crate) workspace: &'a Workspace,
     pub(crate) pull: &'a PullRequest,
     pub(crate) tip: &'a Commit,
@@ -59,10 +62,11 @@ pub(crate) struct NewPlan {
 }
 
 impl OpenProposal<'_> {
-    /// `request` names the incident, the stage and the clusters. Nothing is written.
+    /// Plans the proposal on the current base, and determines whether its branch needs a new
+    /// commit. `request` names the incident, the stage and the clusters. Nothing is written.
     ///
     /// # Errors
-    /// Refuses a branch that no known options give.
+    /// Refuses a branch that none of the inferred options reproduce.
     pub(crate) fn plan_again(&self, mut request: RecoveryRequest) -> anyhow::Result<Replanned> {
         let files = BranchFiles::read(self.workspace, self.tip, &request)?;
         if let Some(reason) = files.find_manual_reason() {
@@ -84,7 +88,8 @@ impl OpenProposal<'_> {
             }
         }
 
-        // Most proposals have the default options and are up to date, which one plan shows.
+        // Try the default options first. Most proposals have them and are up to date, so one plan
+        // is usually enough.
         let (recovery, needs_commit) = match replan_recovery(self.workspace, &request, self.now) {
             Ok(recovery) if self.is_up_to_date(&recovery, &files)? => (recovery, false),
             Err(error) if is_external(&error) => return Err(error),
@@ -157,7 +162,8 @@ impl OpenProposal<'_> {
         let BranchMerge::Clean(merged) = self.merge else {
             return Ok(false);
         };
-        // Binlogs can expire during the review, and the merged file has to say so.
+        // Binlogs can expire during the review, which changes `needs_full_backup`. The branch is
+        // then outdated, because the merged `incident.yaml` has to record that.
         let has_same_needs = all_records(recovery, files, |planned, proposed| {
             planned.needs_full_backup == proposed.needs_full_backup
         });
@@ -171,7 +177,8 @@ impl OpenProposal<'_> {
         recovery: &Recovery,
         files: &BranchFiles<'_>,
     ) -> anyhow::Result<bool> {
-        // A newer backup or another version of the operator is no reason for a commit.
+        // Compare only the fields that describe the change. A newer backup or another version of
+        // the operator should not cause a commit.
         let has_same_records = all_records(recovery, files, |planned, proposed| {
             planned.affected == proposed.affected
                 && planned.destination == proposed.destination
@@ -204,7 +211,7 @@ impl OpenProposal<'_> {
     ) -> anyhow::Result<Option<Commit>> {
         let prepared = self.prepare(plan)?;
         let commit = if let BranchUpdate::AlreadyProposed(commit) = prepared.outcome() {
-            // An earlier run in this clone has failed to push it.
+            // An earlier run in this clone has created the commit, but failed to push it.
             commit.clone()
         } else {
             let message = commit_message(&plan.recovery, &plan.request);
@@ -252,7 +259,8 @@ impl OpenProposal<'_> {
         Ok(prepared)
     }
 
-    /// Describes the merge of `commit`, and returns whether that has changed the pull request.
+    /// Rewrites the title and the description of the pull request for a merge of `commit`. Returns
+    /// whether they have changed.
     pub(crate) fn update_description(
         &self,
         plan: NewPlan,
@@ -284,7 +292,8 @@ impl OpenProposal<'_> {
         report
             .findings
             .extend(evidence.iter().flat_map(SavedEvidence::diagnosis_findings));
-        // The branch may lack newer commits of the base, which the preview would show as undone.
+        // Preview the result of the merge, not the tip of the branch. The branch may lack newer
+        // commits of the base, which the preview would show as undone.
         let commit = match self.merge {
             BranchMerge::Clean(merged) if !needs_commit => &self
                 .workspace

@@ -123,7 +123,8 @@ fn verify_command(
     if let Some(access) = access {
         invocation.access = access.to_flags_for(first_context);
     }
-    // A context would limit `verify` to the clusters of one site.
+    // If the clusters are on several sites, leave out `--context`, which would limit `verify` to
+    // one of them.
     if contexts.any(|context| context != first_context) {
         invocation = invocation.without_context();
     }

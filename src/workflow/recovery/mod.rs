@@ -133,8 +133,8 @@ pub(crate) fn plan_with_key(
     plan_stage(workspace, request, key, destination, now)
 }
 
-/// Like [`plan_recovery`], with options that come from a branch. Anyone may push one, so its
-/// destination is not contacted.
+/// Like [`plan_recovery`], with options that were read from a branch. Anyone may push a branch, so
+/// the destination of the plan is not probed.
 pub(crate) fn replan_recovery(
     workspace: &Workspace,
     request: &RecoveryRequest,

@@ -26,7 +26,7 @@ use crate::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand, pla
 pub(crate) struct ProposedKey {
     pub(crate) record: NewKey,
     pub(crate) files: BTreeMap<RepoPath, EncryptedFile>,
-    /// Whether a person has named the key, by its file.
+    /// Whether the user supplied the key in a file.
     pub(crate) is_from_file: bool,
     /// A digest of the MinIO user, if this run has created the key. Only that user can tell later
     /// that the key was deleted.

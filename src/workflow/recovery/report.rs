@@ -172,7 +172,8 @@ fn build_cluster_report(
     });
     let diff = (yaml.as_ref()).map(|(before, after)| report::unified_diff(before, after, &name));
     let parse = |yaml: &str| Some(redactor.redact_json(&serde_yaml::from_str(yaml).ok()?));
-    // The default context does not name the site if `--context` overrides it.
+    // With `--context`, report only the cluster's own context from `leeward.yaml`, because the flag
+    // overrides the default context there.
     let context = match request
         .access
         .as_ref()
@@ -184,7 +185,8 @@ fn build_cluster_report(
     let outcome = ClusterOutcome {
         context: context.map(str::to_owned),
         last_backup_at: recovery.last_backups.get(&plan.cluster.id).copied(),
-        // The redacted text is not valid YAML, because `***` reads as an alias.
+        // Parse the original YAML and redact the result. The redacted text cannot be parsed,
+        // because `***` reads as a YAML alias.
         manifests: rebuilt
             .and_then(|rebuilt| parse(&rebuilt.yaml_before).zip(parse(&rebuilt.yaml_after))),
         ..ClusterOutcome::from_plan(plan, &redactor)

@@ -220,7 +220,8 @@ fn load_clusters(
     builder: &Builder,
 ) -> anyhow::Result<Vec<Cluster>> {
     let path = RepoPath::parse(path)?;
-    // The root of a values file needs no folder, so this applies only to undiscovered roots.
+    // A missing folder means "no clusters" only if discovery has not found the root, because the
+    // root of a values file needs no folder.
     if base.discovered_root(&path)?.is_none() && discovery::resolve(&base.tree()?, &path)?.is_none()
     {
         return Ok(Vec::new());

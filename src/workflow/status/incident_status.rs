@@ -43,8 +43,8 @@ pub(super) struct StatusSources<'a> {
 }
 
 impl StatusSources<'_> {
-    /// Returns the entry for the report, and the input for [`Self::list_next_commands`]. Adds a warning
-    /// that `findings` does not have yet.
+    /// Returns the entry for the report, and the input for [`Self::list_next_commands`]. Also adds
+    /// the warning about paused point-in-time recovery to `findings`, unless it is there already.
     pub(super) fn incident_status<'r>(
         &'r self,
         record: &'r IncidentRecord,

@@ -230,7 +230,8 @@ impl LiveClusters {
         let on_site = declared.map(|cluster| cluster.on_site(live));
         let declared = on_site.as_ref();
 
-        // An older backup would only hide what is wrong with the newest one.
+        // Take only the newest confirming backup, even if it is unusable. Falling back to an older
+        // one would hide the problem.
         let proof = declared
             .and_then(|cluster| find_confirming_backup(&backups, incident, cluster, bounds));
         let checked = self.checked_backups(&id);

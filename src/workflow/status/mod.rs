@@ -73,7 +73,8 @@ pub(crate) fn read_status(
         Some(backups) => backups
             .iter()
             .any(|backup| revert.is_settled_by_backup(backup)),
-        // A merged branch that nobody deletes would show the revert for ever.
+        // Without the live Backups, stop reporting the revert after a fixed period. Otherwise a
+        // merged branch that nobody deletes would show it forever.
         None => now.duration_since(revert.removed_at) > REMOVAL_SEARCH_PERIOD,
     });
 

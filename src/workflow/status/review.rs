@@ -36,7 +36,8 @@ pub(crate) struct IncidentReview {
 }
 
 impl IncidentReview {
-    /// `repository` is for the commands that the findings suggest.
+    /// Reads the incidents that `filter` selects, and compares them with the builds and the pull
+    /// requests. `repository` is used only for the commands that the findings suggest.
     pub(crate) fn read(
         workspace: &Workspace,
         repository: &RepositoryOptions,
@@ -96,8 +97,9 @@ impl IncidentReview {
         })
     }
 
-    /// Drops the reverted incidents for which `is_over` holds, together with their warnings. Git alone
-    /// cannot tell that a storage works again.
+    /// Git alone cannot tell whether a revert still does harm, so the caller decides with
+    /// `is_over`. Removes the warning for each incident that is over, and also its record unless
+    /// the user asked for it by id.
     pub(crate) fn end_reverts(
         &mut self,
         is_over: impl Fn(&ClusterId, RemovedIncident<'_>) -> bool,
@@ -110,7 +112,8 @@ impl IncidentReview {
             }
         }
 
-        // One warning covers several clusters, so they are all written again.
+        // One warning can cover several clusters, so replace all revert warnings instead of
+        // removing single ones.
         let warnings = effect::warn_and_mark_harmful_reverts(&mut self.records, &self.roots);
         self.findings
             .retain(|finding| finding.id != ids::STAGE_REVERTED);

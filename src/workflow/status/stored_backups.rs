@@ -21,7 +21,8 @@ use crate::suggestion::{Flag, Hint, placeholder};
 use crate::threads::parallel;
 use crate::workflow::shared::integrity::{BackupChecker, CheckOptions, StorageKeys};
 
-/// During an incident, a storage that hangs is the normal case.
+/// The time limit for a response. It is short, because a storage that hangs is normal during an
+/// incident.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 const PARALLEL_CLUSTERS: usize = 8;
 
@@ -29,7 +30,8 @@ const PARALLEL_CLUSTERS: usize = 8;
 #[derive(Debug, Clone, Default)]
 pub(crate) struct KeyOptions {
     pub(crate) reads_secrets: bool,
-    /// A file that names no storage is for the storages that the incident has moved backups to.
+    /// The values of `--credentials`. A file that names no storage is for the storages that the
+    /// incident has moved backups to.
     pub(crate) credentials: Vec<CredentialsFile>,
     pub(crate) ca_file: Option<PathBuf>,
 }
@@ -48,7 +50,8 @@ impl KeyOptions {
     }
 
     pub(super) fn for_original_storages(&self, incident: &Incident) -> Keys<'_> {
-        // A file that names no storage has the keys of another server.
+        // Use only the files that name a storage. Any other file has the keys of the incident's
+        // destination, which is another server.
         let files = self.credentials.iter();
         let named = files.filter(|file| file.storage.is_some());
         Keys {

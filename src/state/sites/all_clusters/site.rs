@@ -231,7 +231,8 @@ impl Site {
         let objects = result
             .map_err(|error| {
                 self.is_forbidden = error.reason == ErrorReason::Forbidden;
-                // A named cluster needs no right to list, and its storages are known from Git.
+                // Suggest `--cluster`: a named cluster can be read without the permission to list,
+                // and its storages are known from Git.
                 external(error.message)
                     .hint(Hint::flag(Flag::CLUSTER, placeholder("NAMESPACE/NAME")))
             })

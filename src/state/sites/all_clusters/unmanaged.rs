@@ -35,7 +35,8 @@ pub(crate) struct ListedCluster {
     pub(crate) context: Option<String>,
     pub(crate) state: ClusterState,
     pub(crate) backups: Result<Vec<BackupObject>, RequestError>,
-    /// The clusters of Git that it may be. Nothing deploys them, or they are read from another site.
+    /// The clusters in Git that this live cluster may be. Either nothing deploys them, or leeward
+    /// reads them from another site.
     pub(crate) candidates: Vec<ClusterId>,
 }
 
@@ -68,7 +69,8 @@ impl SiteListing {
 
         let current_context = flags.current_context();
         let is_managed = |site: &Site, cluster: &FoundCluster| {
-            // A cluster in a wrong context of its own has that error in its own result.
+            // A cluster with its own context in `leeward.yaml` always counts as read here. If that
+            // context is wrong, the result for that cluster reports the error.
             let is_read_here = |id: &ClusterId| {
                 let context = config.resolve_context(id, flags.context.as_deref());
                 all.sites.len() == 1
@@ -161,7 +163,7 @@ fn object_key(cluster: &FoundCluster) -> Option<[&str; 3]> {
     Some([&cluster.namespace, &cluster.name, uid])
 }
 
-/// Sends one request for each namespace.
+/// Lists the Backups of `clusters`, with one request for each namespace.
 fn read_backups(
     connections: &Sites,
     site: &Site,

@@ -43,7 +43,9 @@ impl PlanContext<'_> {
         uses_helm_charts(self.files, self.paths, &broken.root.path)
     }
 
-    /// Returns the error of a root. If its files are not at fault, the hint plans from the live cluster.
+    /// Returns the error of a root that does not build. If the cause is `helmCharts` or a failed
+    /// fetch, and not a mistake in its files, the hint suggests planning from the live cluster
+    /// instead.
     pub(crate) fn explain_broken_root(&self, broken: &BrokenRoot) -> anyhow::Error {
         let command = live_plan_command(self);
         if self.uses_charts(broken) {
@@ -56,14 +58,15 @@ impl PlanContext<'_> {
             return clone_error(&broken.error);
         }
 
-        // The later stages of an incident in Git need its overlay, and therefore the build.
+        // Do not suggest a manual plan if the root has an open incident. The later stages of that
+        // incident need its overlay, so the root has to build.
         let root = &broken.root.path;
         if (self.incidents.iter()).any(|found| found.incident.cluster.root == root.as_str()) {
             let hint = format!("`{root}` has an open incident, so wait for the remote");
             return with_hint(&broken.error, hint);
         }
 
-        // A live cluster has no root in its name.
+        // Remove `ROOT:` from each `--cluster`, because a live cluster is named without a root.
         let mut command = command.without(&[Flag::CLUSTER, Flag::MANUAL]);
         for selector in &self.request.selection.clusters {
             command = command.flag(Flag::CLUSTER, Selector::new(selector).without_root);

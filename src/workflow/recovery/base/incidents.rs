@@ -145,7 +145,8 @@ impl PlanContext<'_> {
                 }
             }
             Stage::Failback | Stage::Cleanup => {
-                // Of a buffer and the failover after it, only one handles the stage.
+                // A buffer and the failover that follows it are two incidents for one outage. Keep
+                // only the one that handles this stage.
                 let links = BufferLinks::new(self.incidents_in_base());
                 self.incidents_in_base()
                     .filter(|incident| links.resolve(incident, Some(stage)).id == incident.id)

@@ -14,7 +14,8 @@ use crate::plan::LiveRecords;
 use crate::state::incidents::IncidentBranches;
 
 impl PlanContext<'_> {
-    /// Keeps only the configuration of the base. Returns the clusters that it had.
+    /// Replaces the roots, clusters and incidents of the base with those of the `live` clusters,
+    /// and keeps the configuration. Returns the clusters that the base declares.
     pub(crate) fn replace_with_live<'c>(
         &mut self,
         live: impl IntoIterator<Item = (&'c Cluster, &'c LiveRecords)>,

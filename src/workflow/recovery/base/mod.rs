@@ -1,7 +1,8 @@
 //! The base: the Git revision that a recovery starts from, with its roots built and its clusters
 //! and incidents read.
 //!
-//! A root is a folder that Flux or Argo CD deploys. It is "plain" if it has no kustomization.
+//! A root is a folder or a file of Helm values that Flux or Argo CD deploys. A folder is "plain" if
+//! it has no kustomization.
 
 pub(super) mod broken_roots;
 mod closed_incidents;
@@ -79,7 +80,8 @@ pub(crate) struct PlanContext<'a> {
     pub roots: BTreeMap<RepoPath, BuiltRoot>,
     /// All clusters, grouped by root.
     pub clusters: Vec<Cluster>,
-    /// The clusters that were read to identify their servers.
+    /// The live state of the clusters that were read from their sites, to find out which storage
+    /// servers their endpoints lead to.
     pub observations: Arc<Observations>,
     /// The number of clusters with each `namespace/name`.
     short_name_counts: HashMap<String, usize>,
@@ -87,7 +89,7 @@ pub(crate) struct PlanContext<'a> {
     pub has_all_roots: bool,
     /// The incidents in the base, sorted by folder.
     pub incidents: Vec<FoundIncident>,
-    /// Read on first use.
+    /// The incidents that have ended. They are read from the Git history on first use.
     closed_incidents: OnceCell<closed_incidents::ClosedIncidents>,
     /// The proposals on leeward's branches.
     pub branches: IncidentBranches,
@@ -97,7 +99,7 @@ pub(crate) struct PlanContext<'a> {
     pub target: Option<String>,
     /// The findings of discovery.
     pub findings: Vec<Finding>,
-    /// The roots that a Flux or Argo CD object in this repository deploys, sorted by path.
+    /// Every root that a Flux or Argo CD object deploys or that has a cluster, sorted by path.
     pub deployed_roots: &'a [Root],
     /// The Flux and Argo CD objects that deploy each root, and the clusters outside all roots.
     pub inventory: Cow<'a, Inventory>,
@@ -148,8 +150,8 @@ impl PlanContext<'_> {
             .collect()
     }
 
-    /// Returns the refusal for a plain folder for which a kustomization cannot be created, or was
-    /// not requested.
+    /// Refuses a plain folder if leeward cannot generate a kustomization for it, or if
+    /// `--create-kustomization` is missing. Returns `None` for any other root.
     pub(crate) fn missing_kustomization_error(&self, root: &RepoPath) -> Option<Failure> {
         let BuiltRoot {
             root,
@@ -174,8 +176,8 @@ impl PlanContext<'_> {
         root_as_in_git.missing_kustomization_error()
     }
 
-    /// Loading generates a kustomization in memory for every plain folder that can have one.
-    /// Committing that file needs `--create-kustomization`.
+    /// Returns whether the root's kustomization exists only in memory. Loading generates one for
+    /// every plain folder that can have one, but committing it needs `--create-kustomization`.
     fn has_generated_kustomization(&self, root: &Root) -> bool {
         let file = root.kustomization.as_ref();
         file.is_some_and(|file| self.created_kustomizations.contains_key(file))
@@ -208,7 +210,8 @@ impl PlanContext<'_> {
         })
     }
 
-    /// Returns the file in which the overlays of a root take effect.
+    /// Returns where the overlays of a root are activated: in its kustomization, or in the Helm
+    /// values of its clusters if the root is a values file.
     pub(crate) fn overlay_host(&self, root: &RepoPath) -> anyhow::Result<OverlayHost> {
         if self
             .roots

@@ -39,7 +39,8 @@ impl PlanContext<'_> {
 
     /// Returns the fleet of the base, including the roots that `--cluster` leaves out.
     pub(crate) fn fleet(&self) -> anyhow::Result<Fleet> {
-        // The plan may read a root that does not build as committed, so its own roots come last.
+        // Add the plan's own roots last. The plan may have loaded a root that does not build as it
+        // is committed, such as one with a stale overlay.
         let mut fleet = if self.has_all_roots && self.inventory.unowned_roots.is_empty() {
             secret_filter().declare_all_roots();
             Fleet::new(self.config.clone())

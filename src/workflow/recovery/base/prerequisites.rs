@@ -15,11 +15,12 @@ use crate::state::changes::with_changes;
 use crate::workflow::recovery::overlay::removal::remove_overlays;
 
 impl PlanContext<'_> {
-    /// Returns the overlays of earlier incidents, if the overlay of `id` does not build
-    /// without them. A cleanup moves the changes of `id` into the manifests, and after that the
-    /// earlier overlays could no longer be cleaned up on their own. After a failback, the
-    /// prerequisites are the overlays that have left the same target. Those of one cluster are
-    /// sorted from the newest to the oldest.
+    /// Returns the overlays of earlier incidents, if the overlay of `id` does not build without
+    /// them. A cleanup moves the changes of `id` into the manifests, and after that the earlier
+    /// overlays could no longer be cleaned up on their own.
+    ///
+    /// If `id` has failed back, the result has the earlier incidents that have failed back from the
+    /// same target. The overlays of one cluster are sorted from the newest to the oldest.
     pub(super) fn find_prerequisite_overlays(
         &self,
         id: &IncidentId,

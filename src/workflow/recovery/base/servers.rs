@@ -1,4 +1,6 @@
-//! Places the clusters of a plan on their sites, so that their servers can be compared.
+//! Determines the `Placement` of each cluster in a plan: its site, and the endpoints that only its
+//! live object shows. One endpoint can lead to different storage servers on different sites, so the
+//! servers can be compared only after the clusters are "placed".
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -12,7 +14,8 @@ use crate::model::placement::Placement;
 use crate::model::server_id::{ServerId, SiteId};
 use crate::state::sites::Observations;
 
-/// The clusters outside a plan decide only a warning, so a dead site must not hold up the rescue.
+/// The time limit for reading the clusters outside a plan. They are needed only for a warning, so a
+/// site that does not answer must not delay the recovery.
 const OTHER_SITES_LIMIT: Duration = Duration::from_secs(5);
 
 impl PlanContext<'_> {
@@ -36,8 +39,8 @@ impl PlanContext<'_> {
         }
     }
 
-    /// Reads the clusters whose servers Git does not identify. One that cannot be read keeps an identity
-    /// that no other site shares.
+    /// Reads the live objects of the clusters whose storage servers cannot be identified from Git
+    /// alone. A cluster that cannot be read keeps a server identity that no other site shares.
     fn observe_servers<'c>(
         &self,
         clusters: impl IntoIterator<Item = &'c Cluster>,
@@ -52,10 +55,12 @@ impl PlanContext<'_> {
             return Observations::default();
         }
 
-        // The checks of the plan report an unusable kubeconfig.
+        // Ignore an unusable kubeconfig here. The later checks of the plan report it.
         self.observe(&ids, flags).unwrap_or_default()
     }
 
+    /// Returns whether Git alone cannot identify the cluster's storage servers. Either an endpoint
+    /// is unresolved, or it depends on the site and `leeward.yaml` gives the cluster no context.
     fn needs_live_object(&self, cluster: &Cluster) -> bool {
         let is_site_assumed = self.config.own_context(&cluster.id).is_none();
         let mut storages = cluster.backup.storages.values();

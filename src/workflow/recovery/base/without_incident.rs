@@ -239,8 +239,9 @@ impl PlanContext<'_> {
             .find(|merged| merged.incident.id == id.as_str())
     }
 
-    /// Refuses to undo an edit of a values file that a later incident has edited further, or to remove
-    /// the target of a later incident. No build would notice either.
+    /// Refuses to remove the overlay `merged` if a later incident depends on it: that incident has
+    /// edited the same values file further, or needs a storage that this overlay defines. A build
+    /// would detect neither problem.
     fn check_is_last_edit(&self, merged: &FoundIncident) -> Result<(), Failure> {
         let incident = &merged.incident;
         let cluster = incident.cluster.id();

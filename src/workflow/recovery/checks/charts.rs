@@ -62,7 +62,8 @@ pub(crate) fn prove_with_charts(
     Ok(notes)
 }
 
-/// Leaves out the other objects, because a chart can generate them at random.
+/// Builds a root and returns only its cluster objects. Other objects cannot be compared between
+/// builds, because a chart can generate them at random.
 fn build_clusters(
     builder: &Builder,
     files: &dyn Files,
@@ -76,7 +77,9 @@ fn build_clusters(
         .collect())
 }
 
-/// Each `proven` cluster has to be built as it was without the charts, and any other as `before`.
+/// Returns a cluster that is missing or different in `after`, the build with the charts and the
+/// changes. A cluster in `proven`, the build without the charts, has to be the same as there. A
+/// cluster that only a chart creates has to be the same as in `before`.
 fn find_unexpected<'a>(
     before: &'a [Object],
     proven: &'a [Object],

@@ -27,7 +27,8 @@ pub(crate) fn add_installation_findings(
             .map(|overlay| &overlay.incident);
 
         let has_multiple_instances = !instances.is_empty();
-        // The discovery of all roots warns about several owners. `--cluster ROOT:NAME` skips it.
+        // Avoid a duplicate warning: discovery already warns about a root with several owners,
+        // unless `--cluster ROOT:NAME` limits the run to some roots.
         let has_discovery_warning = state.has_all_roots && !root.root.other_owners.is_empty();
         if let Some(finding) = check_instances(planned, plan.stage, merged_incident, &instances) {
             planned.findings.push(finding);

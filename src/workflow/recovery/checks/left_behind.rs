@@ -19,8 +19,8 @@ use crate::workflow::recovery::base::root::LoadedRoot;
 use crate::workflow::recovery::selection::selected::SelectedCluster;
 use crate::workflow::recovery::selection::unmanaged::manual_change_advice;
 
-/// Returns the warnings about clusters that the plan does not cover. `left_out` lists the clusters
-/// that the selection skipped and has already warned about.
+/// Returns the warnings about clusters that the plan does not cover. The clusters in `left_out` get
+/// none: the selection has already warned about them, or a repair does not concern them.
 pub(crate) fn find_left_behind(
     state: &PlanContext,
     selected: &[SelectedCluster],

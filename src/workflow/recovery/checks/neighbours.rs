@@ -104,7 +104,9 @@ impl Neighbours {
         request: &RecoveryRequest,
         builder: &Builder,
     ) -> anyhow::Result<()> {
-        // An edit in place changes the Application that has the values, in whichever root lists it.
+        // If the Helm values are written inside a `HelmRelease` or an Application, the recovery
+        // edits that object. The change is intended, so ignore the object in every root that lists
+        // it.
         let releases =
             (plan.clusters.iter()).filter_map(|plan| plan.cluster.backup_source.release());
         let edited_installers: BTreeSet<(&str, &str)> = releases
@@ -147,8 +149,8 @@ impl Neighbours {
     }
 }
 
-/// Returns whether `notClusters` names a folder that neither is nor includes a root with a
-/// cluster and no known owner.
+/// Returns whether `notClusters` in `leeward.yaml` excludes `folder` from the check. A folder is
+/// still checked if it is, or includes, a root that has a cluster but no known owner.
 fn is_excluded(state: &PlanContext, folder: &RepoPath) -> bool {
     let is_in_folder = |root: &Root| {
         root.path == *folder || state.readers.find_readers([&root.path]).contains(folder)

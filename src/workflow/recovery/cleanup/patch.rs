@@ -73,7 +73,8 @@ impl PermanentWriter<'_> {
         Ok(())
     }
 
-    /// Extends the file of one of `entries`, or writes a new file and appends its entry.
+    /// Writes the permanent patch of one cluster. It extends the patch file of an earlier cleanup
+    /// if `entries` lists one. Otherwise it writes a new file and appends its entry.
     fn write_patch(
         &self,
         pending: PendingPatch,

@@ -46,7 +46,8 @@ impl PermanentWriter<'_> {
     }
 }
 
-/// Carries the effect that `patch` has on the values of the `built` cluster back to their file.
+/// Applies `patch` to the Helm values of the `built` cluster, and makes the same changes in
+/// `bytes`, the content of their source file. Returns `None` if the file cannot be edited.
 fn edit_document(bytes: &[u8], built: &Cluster, patch: &MergePatch) -> Option<Vec<u8>> {
     let source = &built.backup_source;
     let location = source.location()?;

@@ -25,10 +25,10 @@ use crate::workflow::recovery::overlay::editor::{RebuiltCluster, RootEditor};
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Strategy {
     Manifest,
-    /// The manifest, but a patch removes storages, because other patches of the root still set
-    /// their fields.
+    /// Edits the manifest, but removes storages with a patch, because other patches of the root
+    /// still set their fields.
     ManifestAndPatch,
-    /// The patch of an earlier cleanup, so that the root has only one list of schedules.
+    /// Extends the patch of an earlier cleanup, so that the root has only one list of schedules.
     ExistingPatch,
     NewPatch,
     /// A JSON 6902 patch, because a strategic merge also drops empty fields elsewhere in the
@@ -48,7 +48,8 @@ impl Strategy {
     }
 }
 
-/// The context of an error in the build of the written files, as opposed to one in writing them.
+/// Marks an error that occurred while building and checking the written files, as opposed to one in
+/// writing them. It is attached as `anyhow` context.
 #[derive(Debug)]
 pub(crate) struct ProofFailed;
 

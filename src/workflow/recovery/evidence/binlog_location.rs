@@ -18,7 +18,8 @@ use crate::s3::Bucket;
 use crate::state::sites::ClusterStorages;
 use crate::workflow::shared::integrity::StorageKeys;
 
-/// A cache grows by about 70 bytes a minute, and is never pruned.
+/// The size limit for reading the collector's GTID cache. A cache grows by about 70 bytes a minute,
+/// and is never pruned.
 const MAX_CACHE_BYTES: usize = 256 << 20;
 
 pub(super) struct LocationReader<'a> {
@@ -65,7 +66,8 @@ impl LocationReader<'_> {
             Ok(_) => true,
             Err(error) => match error.reason {
                 ErrorReason::Absent => return LocationState::SecretMissing,
-                // The Secret of an Azure storage has other entries.
+                // Only an S3 Secret counts as incomplete. The Secret of an Azure storage has other
+                // entries.
                 ErrorReason::Rejected if storage.kind() == "s3" => {
                     return LocationState::SecretIncomplete(error.message);
                 }
@@ -90,7 +92,8 @@ impl LocationReader<'_> {
         let key = cache_key(storage);
         match bucket.read(&key, MAX_CACHE_BYTES) {
             Ok(bytes) => read(CacheFile::parse(&bytes)),
-            // Any other 403 may be due to this machine: its address, its clock or a proxy.
+            // Blame the key only if the server rejects the one that the collector would use. Any
+            // other 403 may be due to this machine: its address, its clock or a proxy.
             Err(error) if error.reason == ErrorReason::Unauthorized && used_own_secret => {
                 LocationState::KeyRefused(error.message)
             }

@@ -16,14 +16,16 @@ use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::shared::integrity::StorageKeys;
 use crate::workflow::shared::probes::{DestinationTest, Prober, RunClock, map_by_server};
 
-/// A destination that only the pods can reach must not hold up a rescue.
+/// The time limit for a probe. The destination may be reachable only from the pods, and waiting for
+/// it must not delay the recovery.
 const MAX_PROBE_TIME: Duration = Duration::from_secs(10);
 
 /// How a plan learns whether its destination works.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum DestinationEvidence {
     Probe,
-    /// `key` tests the key that the change delivers. The Secrets still have the old one.
+    /// No probe is sent, because the Secrets still have the old key. `leeward key` tests the new
+    /// key that the change delivers.
     NewKey,
     /// The caller adds the results of its own probes, or those that a pull request has saved.
     FromCaller,
@@ -46,7 +48,8 @@ pub(super) fn test_destinations(
         return Ok(Vec::new());
     }
 
-    // The check of the sites reports a cluster that cannot be read. That error is the same for all.
+    // Ignore a failed read here, because `check_sites` reports it. Such an error is the same for
+    // all clusters.
     let read = |planned: &ClusterPlan| live.cluster(&planned.cluster, planned.rules);
     let on_site: Vec<_> = plan
         .clusters
@@ -74,7 +77,8 @@ pub(super) fn test_destinations(
         .with_files(None, options.ca_file.as_deref())?;
     let with_secrets = create_prober(secret_keys);
 
-    // One file holds the keys of one server.
+    // The `--credentials` file holds the keys of one server, so use it only if all destinations
+    // have the same endpoint.
     let storages = || tests.iter().flat_map(DestinationTest::storages);
     let endpoints: BTreeSet<String> = storages().map(Storage::endpoint).collect();
     let key_file = options
@@ -98,7 +102,8 @@ pub(super) fn test_destinations(
         if evidence == DestinationEvidence::NewKey {
             return Some(accepted_new_key(name));
         }
-        // A diagnosis or a branch may come from anyone.
+        // Contact the new host of a repair only if the user typed it with `--endpoint`. A diagnosis
+        // or a branch may come from anyone.
         if !may_change_host && changes_host(test) {
             return Some(untested_target(
                 name,

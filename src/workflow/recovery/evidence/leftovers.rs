@@ -45,7 +45,8 @@ fn review_cluster(
     };
 
     let client = state.workspace.sites().connect(&cluster.access)?;
-    // The review needs the keys of two servers, and `--credentials` has those of only one.
+    // Ignore `--credentials`: the review needs the keys of two servers, and that file has the keys
+    // of only one.
     let options = &state.request.keys;
     let keys = StorageKeys::new(options.reads_secrets, state.request.build.timeout)
         .with_files(None, options.ca_file.as_deref())?;

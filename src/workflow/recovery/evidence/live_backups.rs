@@ -118,8 +118,8 @@ impl<'a> LiveBackups<'a> {
     }
 
     /// Records in each subject the flags that select its API server. Another site can have objects
-    /// with the same names, so a suggested command never relies on the current context. That
-    /// context counts only if this run uses it.
+    /// with the same names, so a suggested command never relies on the current context. If this run
+    /// uses the current context, the flags name that context explicitly.
     pub(crate) fn name_sites(&self, subjects: &mut [PlanSubject]) {
         let flags = self.state.access();
         let named = OnceCell::new();

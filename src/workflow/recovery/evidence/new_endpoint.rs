@@ -19,7 +19,8 @@ use crate::workflow::shared::integrity::StorageKeys;
 pub(super) struct EndpointCheck<'a> {
     pub(super) subject: &'a PlanSubject,
     pub(super) scope: StorageScope,
-    /// Whether the user gave the endpoint. A diagnosis or a branch may come from anyone.
+    /// Whether the user typed the endpoint. Otherwise it is from a diagnosis or a branch, which may
+    /// come from anyone, so a new host is not contacted.
     pub(super) is_endpoint_trusted: bool,
     pub(super) keys: &'a StorageKeys,
     pub(super) cluster: Option<ClusterStorages<'a>>,
@@ -27,8 +28,8 @@ pub(super) struct EndpointCheck<'a> {
 }
 
 impl EndpointCheck<'_> {
-    /// Checks every storage in use that gets the new endpoint. A missing bucket or backup of any of
-    /// them decides; otherwise the result is that of the first.
+    /// Checks every storage in use that gets the new endpoint. Returns the first result that shows
+    /// a missing bucket or backup, or else the result of the first storage.
     pub(super) fn run(&self) -> AddressEvidence {
         let mut results = self.storages().into_iter().map(|old| self.compare(old));
         let first = results.next().unwrap_or_default();
@@ -74,7 +75,8 @@ impl EndpointCheck<'_> {
     /// Looks for the newest backup of `old` at the new endpoint.
     fn compare(&self, old: &Storage) -> AddressEvidence {
         let new = self.subject.repair.settings.apply_to(old);
-        // A key goes only to the server that it belongs to.
+        // Skip the check if the new endpoint is known to be another server, because a key is sent
+        // only to the server that it belongs to.
         if find_other_server(self.subject, old, &new).is_some() {
             return AddressEvidence::NotRequested;
         }

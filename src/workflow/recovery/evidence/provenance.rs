@@ -11,7 +11,8 @@ use crate::state::source_proof::Provenances;
 use crate::suggestion::{Flag, SuggestedCommand};
 use crate::workflow::recovery::base::PlanContext;
 
-/// Uses a site only if `live` has already read the cluster there.
+/// Returns for each cluster whether the files that leeward would change really deploy it. A site is
+/// contacted only if `live` has already read the cluster there.
 pub(crate) fn find_provenances(
     state: &PlanContext,
     live: &LiveBackups,

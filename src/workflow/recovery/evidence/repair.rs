@@ -28,7 +28,8 @@ pub(crate) fn attach_repair_facts(
     incident: &ResolvedIncident,
     now: Timestamp,
 ) -> anyhow::Result<()> {
-    // A failback has to remove a failing collector too.
+    // A failback also has to remove a binlog collector that is failing, so it needs to know whether
+    // the cluster is ready.
     if incident.stage == Stage::Failback {
         for subject in subjects.iter_mut() {
             let cluster = live.find_cluster(&subject.current.id)?;
@@ -102,7 +103,8 @@ fn live_readiness(cluster: &ClusterState) -> ClusterReadiness {
     let has_collector = cluster.backup().is_ok_and(|spec| spec.pitr.enabled);
     match cluster.state.as_str() {
         "error" => ClusterReadiness::Failing(ReadinessSource::Cluster),
-        // Without a collector, the state says nothing about the one that Git asks for.
+        // `ready` counts only if the live cluster runs a binlog collector. Otherwise it does not
+        // show whether the collector that Git configures would work.
         "ready" if has_collector => ClusterReadiness::Ready(ReadinessSource::Cluster),
         _ => ClusterReadiness::Unknown,
     }

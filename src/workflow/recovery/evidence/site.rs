@@ -43,7 +43,8 @@ pub(crate) fn check_sites(
         return Ok(BTreeMap::new());
     }
 
-    // This comes first, so that no later read waits for a server that hangs.
+    // Probe the destinations first. A probe records a server that hangs, so that the later reads do
+    // not wait for it again.
     let results = test_destinations(state, live, plan, evidence, now)?;
 
     let mut reader = SiteReader::new(state, plan, now);
@@ -132,7 +133,8 @@ impl<'a> SiteReader<'a> {
         let storages: Vec<&Storage> = (plan.clusters.iter())
             .filter_map(ClusterPlan::binlog_storage_to_list)
             .collect();
-        // One file holds the keys of one server.
+        // The `--credentials` file holds the keys of one server, so use it only if all storages
+        // have the same endpoint.
         let endpoints: BTreeSet<String> =
             storages.iter().map(|storage| storage.endpoint()).collect();
         let uses_key_file = options.credentials.is_some() && endpoints.len() == 1;
@@ -231,7 +233,7 @@ impl<'a> SiteReader<'a> {
                     ReadResult::Unread(error) => {
                         cluster.note_failed_read(&format!("`{id}`"), &error.message);
                     }
-                    // It belongs to another site.
+                    // This Flux object deploys the root to another site.
                     ReadResult::Absent(_) => {}
                 }
             }
@@ -291,7 +293,8 @@ impl<'a> SiteReader<'a> {
         Ok(produced_secrets(&objects, id.namespace.as_deref()))
     }
 
-    /// Without `storages`, only the keys from a file are used.
+    /// Checks whether the folder that will receive the binlogs is empty, and adds the result to the
+    /// plan of `cluster`. Without `storages`, only the keys from a file are used.
     fn check_binlog_folder(
         &mut self,
         storages: Option<ClusterStorages<'_>>,
@@ -301,7 +304,8 @@ impl<'a> SiteReader<'a> {
         let Some(storage) = cluster.binlog_storage_to_list() else {
             return;
         };
-        // Once the stage is merged, the folder has the cluster's own binlogs.
+        // Skip a folder that is already in use: once the stage is merged, it has the cluster's own
+        // binlogs.
         let is_in_use = (self.state.cluster(&cluster.cluster.id))
             .is_some_and(|current| current.backup.active_pitr_storage() == Some(&storage.name));
         let keys = match &self.keys {
@@ -315,12 +319,14 @@ impl<'a> SiteReader<'a> {
         }
 
         let (bucket_name, folder) = storage.binlog_folder();
-        // There are no keys, or the check of the Secret has reported the problem.
+        // An error needs no finding here: either there are no keys, or the check of the Secret has
+        // already reported the problem.
         let Ok(bucket) = keys.open(storages, storage, &bucket_name, self.now) else {
             return;
         };
 
-        // If only the binlogs move, the backup that tests their storage is in this folder.
+        // Do not count the cluster's own backups as content. If only the binlogs move, the backup
+        // that tests their storage is in this folder.
         let bucket_url = format!("s3://{bucket_name}/");
         let own_backups: Vec<&str> = backups
             .iter()

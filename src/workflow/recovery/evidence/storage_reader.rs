@@ -37,7 +37,8 @@ pub(crate) fn attach_storage_evidence(
     let options = &state.request.keys;
     let keys = StorageKeys::new(options.reads_secrets, state.request.build.timeout)
         .with_files(options.credentials.as_deref(), options.ca_file.as_deref())?;
-    // One file holds the keys of one server.
+    // The `--credentials` file holds the keys of one server, so it is used only if all storages
+    // have the same endpoint.
     let storages = subjects
         .iter()
         .flat_map(|subject| storages_after(stage, subject));
@@ -49,7 +50,8 @@ pub(crate) fn attach_storage_evidence(
         uses_key_file: options.credentials.is_some() && endpoints.len() == 1,
         now,
     };
-    // A verdict replaces the API server at stage resume, unless there is more to check.
+    // At stage resume, a verdict (a saved report of `verify`) makes the API server unnecessary,
+    // unless the request has keys for checking the buckets.
     let uses_api_server =
         stage != Stage::Resume || state.request.verdicts.is_empty() || options.has_keys();
 
@@ -98,7 +100,8 @@ impl StorageReader<'_> {
                 keys: &keys,
                 now: self.now,
             };
-            // A failback can restore other settings than the cluster has now.
+            // Use the storage with the site's values from `spec` only if the stage leaves it
+            // unchanged. A failback can restore other settings than the cluster has now.
             let is_unchanged = subject.current.backup.storages.get(&storage.name) == Some(storage);
             let storage = if is_unchanged {
                 &spec.storages[&storage.name]
@@ -131,7 +134,8 @@ impl StorageReader<'_> {
 
     /// Assigns the keys from `--credentials` to the server that backups use after the stage.
     fn keys_for(&self, subject: &PlanSubject) -> StorageKeys {
-        // Without a file, this would also release the keys of the environment.
+        // Without a usable key file, assign nothing. `for_storages` would also allow the keys from
+        // the environment to be sent to these servers.
         if !self.uses_key_file {
             return self.keys.clone();
         }
@@ -161,7 +165,8 @@ impl StorageReader<'_> {
         let live_time = live_backup.and_then(|backup| backup.meta.created_at);
         subject.binlogs.backup_taken_at = live_time.or(recorded_time);
 
-        // A defect counts wherever it was found: `verify --deep` sees more than a quick check.
+        // Take the worse of this run's check and the result in the verdict, because `verify --deep`
+        // finds defects that a quick check misses.
         let recorded =
             verdict.and_then(|verdict| Some(verdict.restorability.clone()?.without_hints()));
         let results = live_backup.and_then(check).into_iter().chain(recorded);
@@ -214,8 +219,9 @@ fn inspect_newest(
         .collect();
     successful.sort_by_key(|backup| (backup.meta.created_at, &backup.meta.name));
 
-    // Only a storage that nothing writes to can be removed. Its binlogs matter only while they are
-    // ahead of those in use, and it may be on a server that no longer answers.
+    // A cleanup can remove only the storages that nothing writes to. Their binlogs matter only
+    // while they are ahead of those in use, and their server may no longer answer. So they are read
+    // only if the binlogs in use give no point-in-time recovery from the backup.
     let unused = cluster.unused_storages();
 
     let mut inspected = Vec::new();

@@ -11,7 +11,8 @@ use crate::model::name::IncidentId;
 use crate::model::yaml;
 use crate::workflow::recovery::base::{BuiltRoot, PlanContext};
 
-/// `cluster` is the cluster in the base.
+/// Collects the storages of `cluster` with their variables unsubstituted, and the records of the
+/// incident's proposal and of ended incidents. `cluster` is the cluster in the base.
 pub(super) fn read_written_storages(
     state: &PlanContext,
     incident: &IncidentId,
@@ -33,7 +34,8 @@ pub(super) fn read_written_storages(
             .insert(name.clone(), Storage { name, value });
     };
 
-    // The build lacks the storages of an overlay that has lost its effect.
+    // Also read the storages from the merged patch, because the build lacks them if the overlay has
+    // lost its effect.
     let overlay = state.merged_overlay(incident, &cluster.id);
     let operations = overlay.and_then(|overlay| read_overlay_operations(state, overlay));
     for operation in operations.iter().flatten() {

@@ -69,12 +69,14 @@ pub(super) fn find_live_clusters(
         } else if is_requested || !state.may_be_in_broken_root(&id.name) {
             unmanaged.push((id, object, in_git));
         } else {
-            // The error of that root says more.
+            // The cluster may be in a root that does not build. Let the caller report the error of
+            // that root, which is more useful.
             return Ok(None);
         }
     }
 
-    // A cluster that Git declares is planned by hand only if nothing else can be meant.
+    // With `--manual`, also include the clusters that Git declares, but only if the user has named
+    // them or no unmanaged cluster was found.
     if is_requested && (unmanaged.is_empty() || !selectors.is_empty()) {
         unmanaged.extend(declared);
     }

@@ -18,7 +18,8 @@ pub(super) struct Definition {
 }
 
 impl Definition {
-    /// `in_git` is the cluster that a root builds for `live`, if there is one.
+    /// Finds the definition of the `live` cluster. `in_git` is the cluster that a root builds for
+    /// it, if there is one.
     pub(super) fn find(state: &PlanContext, live: &Object, in_git: Option<&Cluster>) -> Self {
         if let Some(cluster) = in_git {
             return Self::of_declared(state, cluster);
@@ -120,7 +121,8 @@ fn form_of(cluster: &UnmanagedCluster) -> BlockForm {
     }
 }
 
-/// Percona's chart labels the cluster with its own name and version.
+/// Guesses the form from the label `helm.sh/chart`, which Percona's chart sets to its own name and
+/// version.
 fn form_from_labels(live: &Object) -> BlockForm {
     let chart = live.value["metadata"]["labels"]["helm.sh/chart"].as_str();
     if chart.is_some_and(|chart| chart.starts_with("pxc-db-")) {

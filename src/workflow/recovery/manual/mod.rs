@@ -189,7 +189,8 @@ fn plan_from_live(
     }))
 }
 
-/// Everest has no document that a block could be pasted into.
+/// Refuses a cluster that Percona Everest manages, because it has no file that the block of
+/// settings could be pasted into.
 fn refuse_everest(live: &ManualCluster) -> Result<(), Failure> {
     let deployer = Deployer::from_object(&live.object);
     let Some(advice) = everest_advice(&deployer, None) else {

@@ -71,7 +71,8 @@ pub(super) fn render(
     }
 
     let mut lines = render_blocks(&blocks);
-    // An interactive zsh would run the text if it were in comments.
+    // Print the instructions from a here-document. If they were shell comments, an interactive zsh
+    // would run them as commands.
     lines.extend([String::new(), format!("cat <<'{DELIMITER}'")]);
     for change in changes {
         let mut text = vec![change.instruction()];

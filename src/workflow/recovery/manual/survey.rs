@@ -53,7 +53,8 @@ pub(crate) struct WatchedCluster {
 }
 
 impl LiveSurvey {
-    /// Reads the base only if `listing` has a cluster.
+    /// Matches the clusters of `listing` to their possible sources in Git. The base is read only if
+    /// `listing` has a cluster.
     pub(crate) fn from_listing(
         workspace: &Workspace,
         request: &RecoveryRequest,
@@ -146,7 +147,8 @@ impl WatchedCluster {
         let id = live_id(&object, None, live.context.as_deref())?;
         let deployer = Deployer::from_object(&object.value);
         let files: Vec<String> = if matches!(deployer, Deployer::Owner { .. }) {
-            // Git has at most the owner, which gives the cluster its name.
+            // Another Kubernetes object creates this cluster, so Git can have only that object.
+            // Search by name, because the cluster gets its name from that object.
             let in_git = state.inventory.unmanaged.iter();
             let owners = in_git.filter(|owner| {
                 owner.matches_selector(&id.namespaced_name())
@@ -218,7 +220,8 @@ impl WatchedCluster {
         }
     }
 
-    /// The display name also matches, because no root tells the cluster from its namesakes.
+    /// Returns whether `selector` names this cluster. The display name also matches, because the
+    /// cluster has no root that could tell it from clusters with the same name on other sites.
     pub(crate) fn matches_selector(&self, selector: &str) -> bool {
         let mut ids = self.unowned.iter().chain([&self.id]);
         ids.any(|id| id.matches_selector(selector)) || selector == self.display_name()

@@ -72,7 +72,8 @@ impl RootEditor<'_> {
         }
 
         let activated = self.activate_in_kustomization();
-        // The settings of an owner can make an overlay fail in any step.
+        // If activation is refused, check whether a setting of the Flux Kustomization or Argo CD
+        // Application is the cause. Such a setting can make any step fail.
         let (rebuilt, changes) = match activated {
             Err(error)
                 if kind_of(&error) == FailureKind::Refused && !error.is::<OwnerOverride>() =>

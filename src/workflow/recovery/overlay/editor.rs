@@ -76,8 +76,9 @@ impl RootEditor<'_> {
                     return (item.text.clone(), secrets);
                 };
 
-                // The report has no Helm values, only the predicted cluster. Masking a password
-                // such as `shop` in the name `shop-pxc-db` would reveal it.
+                // The report shows only the predicted cluster, not the Helm values. So do not mask
+                // a secret that is part of the cluster's id: masking the password `shop` in the
+                // name `shop-pxc-db` would reveal it.
                 let id = plan.cluster.id.to_string();
                 secrets.retain(|secret| !id.contains(secret));
                 secrets.extend(

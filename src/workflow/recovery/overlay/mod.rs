@@ -86,7 +86,8 @@ pub(crate) fn prove_overlays(
     let batches = included.chunks(1).chain([independent]);
     let mut rebuilt = Vec::new();
     for batch in batches {
-        // `with_changes` copies all changes, so many roots share one view.
+        // `with_changes` copies all changes. So split the batch into one chunk for each core, and
+        // let the roots of a chunk share one copy.
         let chunks: Vec<_> = batch
             .chunks(batch.len().div_ceil(parallel::core_count()).max(1))
             .collect();

@@ -98,8 +98,9 @@ impl RootEditor<'_> {
         Ok(field.map(|field| self.to_override(owner, &format!("`{field}`"))))
     }
 
-    /// Returns the backup settings of the objects that hold those of the planned clusters, before
-    /// variables are substituted. Returns `None` if the build fails.
+    /// Builds the root with `settings`, and returns the backup settings of every object whose kind
+    /// is that of a planned cluster's backup source. Variables are not substituted. Returns `None`
+    /// if the build fails.
     fn build_backup_settings(
         &self,
         files: &dyn Files,

@@ -115,7 +115,9 @@ impl RootEditor<'_> {
             value.and_then(Value::as_str).unwrap_or_default()
         };
         let settings = BuildSettings::of_root(self.files, root)?;
-        // An owner replaces the fields of its own kustomization, and adds to those of a nested one.
+        // The owner's `namePrefix` and `nameSuffix` replace those of the kustomization that it
+        // deploys directly. If the root is nested in that kustomization, they are added to the
+        // root's own.
         let affixes = |name: &str| match settings.text(name) {
             Some(added) if settings.is_nested(&root.path) => (added, read_field(name)),
             Some(added) => (added, ""),

@@ -126,7 +126,8 @@ pub(crate) fn convert_root(
         return Err(difference.to_refusal(&root.path).into());
     }
 
-    // The manifests were compared without the owner's settings, which apply in either case.
+    // The comparison above left out the owner's build settings, because they apply with or without
+    // a kustomization. If there are any, build again with them.
     let converted = with_changes(files, &changes);
     let built = if BuildSettings::of_root(files, root)?.is_empty() {
         built

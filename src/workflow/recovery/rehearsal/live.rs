@@ -5,7 +5,8 @@ use crate::state::unread::UnreadSource;
 use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::recovery::manual::LiveSurvey;
 
-/// Returns the error of an unlisted site if only its list could show the requested clusters.
+/// Fails with the error of a site whose clusters could not be listed, if the run depends on that
+/// list: a requested cluster was found nowhere else, or nothing at all was found.
 pub(super) fn require_listing(
     state: &PlanContext,
     survey: &LiveSurvey,
@@ -27,7 +28,8 @@ pub(super) fn require_listing(
     }
 }
 
-/// Keeps the selected clusters, and the sources that no live cluster stands for.
+/// Removes the clusters that are not selected from `survey`. Also removes each source from `unread`
+/// that needs no result of its own, such as one that may define a listed live cluster.
 pub(super) fn select(state: &PlanContext, survey: &mut LiveSurvey, unread: &mut Vec<UnreadSource>) {
     if let Some(access) = &state.request.access {
         unread.retain(|source| !survey.covers(source, &state.config, access));

@@ -45,7 +45,8 @@ pub(crate) struct Rehearsal {
     /// Empty if the request has no access to the sites.
     pub observations: Arc<Observations>,
     pub unread: Vec<UnreadSource>,
-    /// They can involve clusters that are not selected.
+    /// The conflicts between clusters that share a folder on a storage. They can involve clusters
+    /// that are not selected.
     pub folder_conflicts: FolderConflicts,
     /// The selected live clusters that leeward cannot change.
     pub survey: LiveSurvey,
@@ -81,8 +82,8 @@ pub(crate) struct ServerFailure {
     pub endpoint: String,
     /// The target of an open incident for this failure. It is used if the cluster has it too.
     pub chosen_target: Option<String>,
-    /// Whether the diagnosis calls for a buffer. It may be that of another cluster, so this rules out
-    /// only S3 targets that have failed.
+    /// Whether the diagnosis calls for a buffer. The diagnosis may be that of another cluster, so a
+    /// buffer is chosen only if this cluster has no S3 target left that has not failed.
     pub prefers_buffer: bool,
 }
 
@@ -153,7 +154,8 @@ pub(crate) fn rehearse(
     })
 }
 
-/// `advance` has no `--create-kustomization`, so a plain folder needs its kustomization beforehand.
+/// Advises committing a kustomization for each cluster in a plain folder. `advance` has no
+/// `--create-kustomization`, so the folder needs one before an outage.
 fn advise_kustomizations(
     state: &mut PlanContext,
     clusters: &mut BTreeMap<ClusterId, RehearsedCluster>,
@@ -210,7 +212,8 @@ pub(crate) fn rehearse_failures(
     )
 }
 
-/// For a cluster that is not in `failures`, each of its servers is assumed to fail in turn.
+/// Rehearses the recovery of the clusters in `ids` from their `failures`. For a cluster that is not
+/// in `failures`, each of its servers is assumed to fail in turn.
 fn rehearse_clusters(
     state: &mut PlanContext,
     tree: &Tree<'_>,

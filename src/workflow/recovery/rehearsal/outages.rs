@@ -82,7 +82,8 @@ struct TargetFinder<'a> {
 }
 
 impl TargetFinder<'_> {
-    /// Returns several targets only if `targetOrder` lists them, or a person has to choose.
+    /// Returns the names of the targets for a failure of `storage`. There are several only if
+    /// `targetOrder` lists them, or if a person has to choose.
     fn find(
         &mut self,
         cluster: &Cluster,

@@ -53,7 +53,8 @@ impl OutageRunner<'_> {
         outcomes
     }
 
-    /// Returns only the errors that concern all clusters.
+    /// Records the result of each cluster in `outcomes`. An error is returned only if it concerns
+    /// all clusters.
     fn plan_and_prove(
         &self,
         selected: &[SelectedCluster],
@@ -100,7 +101,8 @@ impl OutageRunner<'_> {
         check_sites(state, &live, &mut plan, DestinationEvidence::Rehearsal, now)?;
         remove_refused(&mut plan, outcomes);
 
-        // An error of the proof does not say which clusters it affects, so the parts are retried.
+        // An error of the proof does not say which clusters it affects. So split the plan into
+        // independent parts, and prove each of them separately.
         if self.prove(&without_incident, &mut plan, outcomes).is_err() {
             for mut part in self.split_by_shared_files(plan)? {
                 if let Err(failure) = self.prove(&without_incident, &mut part, outcomes) {

@@ -75,8 +75,9 @@ pub(crate) fn resolve_requested_incident(state: &PlanContext) -> anyhow::Result<
         return Ok(as_named);
     };
 
-    // A cluster that is still on the buffer has no stage resume or cleanup to take part in. Every
-    // cluster has a failback, so none may be dropped from that.
+    // `linked` lacks the clusters that are still on the buffer. They can be left out of stages
+    // resume and cleanup, which they do not have. But every cluster has a failback, so refuse one
+    // that would leave any out.
     let omits_failback = options.stage == Stage::Failback && linked.len() < named.len();
     if omits_failback || linked.iter().any(|incident| incident.id != first.id) {
         let message = format!(

@@ -49,7 +49,8 @@ pub(crate) fn check_diagnosis_subject(
 impl SavedDiagnosis {
     /// Returns whether the cluster was ready, if the diagnosis has read its objects.
     pub(crate) fn readiness(&self, cluster: &ClusterId, state: &PlanContext) -> ClusterReadiness {
-        // A name without a root may fit a cluster on each of several sites.
+        // Use the diagnosis only if it names exactly one cluster. A name without a root may match a
+        // cluster on each of several sites.
         let report = (self.report_for(cluster))
             .filter(|report| state.count_clusters(|id| names_cluster(report, id)) == 1);
         let Some(site) = report.and_then(|report| report.site.as_ref()) else {

@@ -133,7 +133,8 @@ pub(crate) fn resolve_incident(
     if let Some(foreign) =
         diagnosis.and_then(|diagnosis| check_diagnosis_subject(diagnosis, state, requested))
     {
-        // The value for another storage would break this one.
+        // The diagnosis is about something else. Refuse a repair that takes its new value from that
+        // diagnosis, because a value for another storage would break this one.
         if state.request.repair.diagnosed.is_some() {
             return Err(Failure {
                 hint: foreign.hint,
@@ -263,10 +264,12 @@ fn resolve_cause(
         .as_ref()
         .map(|diagnosis| sanitize_line(&diagnosis.summarize()));
     let given = request.incident.reason.as_deref().map(sanitize_line);
-    // Another diagnosis of the same cause quotes a newer line, which is no reason for a commit.
+    // Keep the recorded reason if the cause is the same. A repeated diagnosis only quotes a newer
+    // log line, which should not cause a new commit.
     let is_same_cause =
         (request.diagnosis.as_ref()).is_some_and(|diagnosis| diagnosis.cause() == recorded.name);
-    // An alert that fires again after the merge must not open a pull request for its text alone.
+    // Ignore a new `--reason` once the stage is merged. Otherwise an alert that fires again would
+    // open a pull request that changes only this text.
     let has_new_reason =
         (given.is_some() && !is_stage_merged) || (diagnosed.is_some() && !is_same_cause);
     let reasons: Vec<String> = given
@@ -289,8 +292,9 @@ fn resolve_cause(
     }
 }
 
-/// A rotation or a repair matches only if it covers one of the `failed_storages`. Any other incident passes,
-/// because the caller matches it by its endpoint.
+/// Returns whether `incident` may be about the current failure. A rotation or a repair has to cover
+/// one of the `failed_storages`. Any other incident passes, because the caller matches it by its
+/// endpoint.
 fn may_be_same_failure(incident: &Incident, failed_storages: &BTreeSet<&String>) -> bool {
     !incident.action.is_in_place()
         || incident
@@ -426,7 +430,8 @@ pub(crate) fn find_failed_servers(
         }
     }
 
-    // Only the live clusters may have shown that two endpoints are one server.
+    // Accept different endpoints in a later stage of one incident. When it was opened, the live
+    // clusters may have shown that they are one server, which Git alone does not.
     let incidents: BTreeSet<&String> = state
         .candidate_incidents()
         .into_iter()

@@ -75,8 +75,9 @@ pub(crate) fn infer_outage(
     Ok((busiest.to_outage(), question))
 }
 
-/// Asks which of several endpoints failed. Sites can use one storage name for different endpoints,
-/// and the example then names no cluster, because its site may be the healthy one.
+/// Asks which of several endpoints failed. Sites can use one storage name for different endpoints.
+/// In that case, the example has a placeholder for `--cluster`, because any real cluster might be
+/// on the healthy site.
 fn storage_question(usages: &[EndpointUsage]) -> Question {
     let mut by_name: Vec<(String, Vec<&EndpointUsage>)> = Vec::new();
     for usage in usages {

@@ -50,7 +50,8 @@ pub(crate) fn narrow_to_repairable(
     if selection.selected.iter().any(needs_repair) {
         leave_out(&mut selection, |selected| !needs_repair(selected));
     }
-    // The question which storage is meant comes first.
+    // Choose a bucket only if the failed storage is known. Otherwise the user is asked for the
+    // storage first.
     if selection.question.is_none()
         && let Some(bucket) = choose_bucket(state, &selection.selected)?
     {
@@ -172,7 +173,8 @@ pub(super) fn resolve_settings(
         return Ok(RepairSettings::default());
     }
 
-    // Anyone may push a branch, so its record does not weaken TLS.
+    // These values come from a branch, which anyone may push. So refuse those that weaken TLS,
+    // unless the user types them again.
     let settings = RepairSettings::from_recorded(&continued.settings);
     if settings.get(Setting::VerifyTls) == Some("false") {
         let message = format!(

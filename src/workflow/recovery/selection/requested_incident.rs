@@ -9,8 +9,10 @@ use crate::model::cluster::ClusterId;
 pub(crate) struct RequestedIncident {
     /// The incident to open or continue. `None` leaves the choice to the other options.
     pub id: Option<String>,
-    /// The clusters of the named incident, if `id` is another one.
+    /// The clusters that `--incident` selects, if it names a different incident than `id`. That
+    /// happens for a buffer and the failover after it.
     pub clusters: Option<BTreeSet<ClusterId>>,
-    /// The failed storage, if a buffer is named in order to leave it.
+    /// The storage that failed first, if `--incident` names a buffer and the run fails over from
+    /// that buffer to S3.
     pub storage: Option<String>,
 }

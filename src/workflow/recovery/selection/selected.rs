@@ -21,6 +21,6 @@ pub(crate) struct ClusterSelection {
     pub question: Option<Question>,
     /// Warnings about the clusters that are left out because their folders have no kustomization.
     pub findings: Vec<Finding>,
-    /// The clusters that `findings` name.
+    /// The clusters that `findings` name, and those that a repair does not concern.
     pub left_out: Vec<ClusterId>,
 }

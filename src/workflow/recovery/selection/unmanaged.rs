@@ -42,7 +42,8 @@ fn describe_unmanaged(state: &PlanContext, clusters: &[&UnmanagedCluster]) -> St
 
     let reason = uncommitted.map_or_default(|finding| format!("{}; ", finding.message));
     let names = list_unmanaged(clusters);
-    // The hint has either the command of a manual plan or this advice.
+    // If a cluster needs a manual plan, the hint holds that command, so the advice goes into the
+    // message instead.
     let advice = needs_manual_plan.then(|| format!(": {}", list_advice(clusters)));
     let advice = advice.unwrap_or_default();
 
