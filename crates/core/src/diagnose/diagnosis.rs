@@ -137,7 +137,9 @@ fn diagnose_cluster(evidence: &Evidence, observed: &Observed) -> Diagnosis {
     // If every read failed there is no location. Continue anyway, to report the failed reads.
     let location = location.unwrap_or_default();
     let mut storages = storages_at(observed, &location);
-    // These faults belong to one bucket, so they need not affect the backups on the same server.
+    // An exceeded quota or a missing bucket affects one bucket, not the whole server. So if only
+    // the collector fails with such a cause, put its storage first, which marks it as the failed
+    // one.
     if let Some(binlogs) = find_lone_collector_failure(observed, &location)
         && matches!(
             judge_logs(&logs, &hosts).leading_suspect.cause,

@@ -147,7 +147,8 @@ pub struct Log {
     pub byte_count: u64,
     /// Whether a line was too long to read in full.
     pub(super) has_overlong_line: bool,
-    /// The last line of a part in which only known errors were searched for.
+    /// Set if the log has so many unknown errors that the scanner searched a part of it only for
+    /// known ones. The value is the number of the last line of that part.
     pub(super) partly_read_until: Option<u64>,
     /// The matching lines, grouped by signature, in order of first occurrence.
     pub sightings: Vec<MatchedLines>,
@@ -234,7 +235,8 @@ impl Log {
             .any(|matched| matched.signature.meaning == wanted)
     }
 
-    /// Records that line `number` is `found`, and returns the index of its group.
+    /// Adds the match `found`, which is at line `number`, to its group in `sightings`. Returns the
+    /// index of that group.
     pub(super) fn record_match(
         &mut self,
         found: &LineMatch,

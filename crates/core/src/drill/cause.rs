@@ -4,7 +4,8 @@ use crate::model::drill::{DrillFailure, Fault};
 use crate::redact::redact_url_credentials;
 use crate::suggestion::Hint;
 
-/// The results of all clusters share one `ConfigMap`.
+/// The limit for a stored message. It is short because the results of all clusters share one
+/// `ConfigMap`.
 const MAX_MESSAGE_CHARS: usize = 700;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -35,7 +36,8 @@ impl_as_str! { DrillCause:
 }
 
 impl DrillCause {
-    /// `hint` is advice, not a command: it is stored, and read on machines with other contexts.
+    /// Creates a failure with this cause. `hint` must be advice, not a command, because the failure
+    /// is stored and later read on machines with other kubeconfig contexts.
     pub fn failure(
         self,
         fault: Fault,

@@ -15,7 +15,8 @@ use crate::model::observed::Meta;
 
 const SCRIPT: &str = include_str!("check.sh");
 
-/// The names of the SQL checks, separated by commas. The settings can change while the Job runs.
+/// The annotation of the Job that lists the names of its SQL checks, separated by commas. The Job
+/// stores them because `leeward.yaml` can change while it runs.
 const CHECKS_ANNOTATION: &str = "leeward/drill-checks";
 
 pub fn build_check_job(copy: &Value, expectation: &Expectation, checks: &[&SqlCheck]) -> Value {
@@ -124,7 +125,8 @@ fn find_verdict<'a>(objects: &'a DrillObjects, job: &Value) -> Option<&'a str> {
     termination["message"].as_str()
 }
 
-/// A Restore's `status.completed` can stay empty, so its end is that of the operator's last Job.
+/// Returns when the Restore started and ended. Its `status.completed` can stay empty, so the end is
+/// when the operator's last Job completed, or else when `check_job` was created.
 fn restore_period(
     objects: &DrillObjects,
     restore: &Value,

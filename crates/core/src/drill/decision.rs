@@ -117,8 +117,9 @@ struct ActiveDrill<'a> {
 }
 
 impl<'a> ActiveDrill<'a> {
-    /// Returns `None` also for objects that do not belong together, as after the late write of a
-    /// slow run. They prove nothing, so they are deleted and the cluster stays due.
+    /// Returns the drill in progress, if there is one. Also returns `None` for objects that do not
+    /// belong together, as when a slow run creates an object after its drill has ended. Such
+    /// objects prove nothing, so they are deleted and the cluster stays due.
     fn find(objects: &'a DrillObjects) -> Option<Self> {
         let copy = objects.copy()?;
         let cluster = source_of(copy)?;
@@ -129,7 +130,8 @@ impl<'a> ActiveDrill<'a> {
 
         let mut dependents = objects.restore().into_iter().chain(objects.job(NAME));
         let has_stray_dependent = dependents.any(|object| !is_owned_by(object, copy));
-        // The Jobs of a deleted Restore would count as those of its successor.
+        // Every Restore of a drill has the same name, and so do its Jobs. Check their owner, or the
+        // Jobs of a deleted Restore would count as those of the current one.
         let has_stray_job = OPERATOR_JOBS
             .iter()
             .filter_map(|name| objects.job(name))
@@ -177,8 +179,9 @@ impl<'a> ActiveDrill<'a> {
         step
     }
 
-    /// A cluster that this run does not know may be in a newer commit, or in a root that does not
-    /// build. Another run gets the time to finish its drill.
+    /// Handles the drill of a cluster that is not in `queue.included`. The drill is cancelled if
+    /// the cluster is excluded or the drill has timed out. Otherwise, another run gets the time to
+    /// finish it, because the cluster may be in a newer commit or in a root that does not build.
     fn cancel_or_leave(&self, queue: &Queue, timeout: SignedDuration, now: Timestamp) -> Step<'a> {
         let started_at = Meta::from_object(self.copy).created_at;
         if queue.excluded.contains(self.cluster) || has_elapsed(timeout, started_at, now) {
@@ -192,7 +195,8 @@ impl<'a> ActiveDrill<'a> {
     fn regular_step(&self) -> Step<'a> {
         let Self { cluster, copy, .. } = *self;
         let Some((restore, expectation)) = &self.restore else {
-            // The operator does not wait for this itself, and fails a Restore that comes earlier.
+            // Create the Restore only once the copy is ready. The operator does not wait for that
+            // itself, and fails a Restore that comes earlier.
             let state = ClusterState::from_value(copy);
             return if state.is_ready() {
                 Step::Act(cluster, Action::CreateRestore { copy })

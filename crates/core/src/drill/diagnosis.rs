@@ -20,7 +20,8 @@ pub(super) const GRANT_READ_ACCESS: &str =
 pub(super) const CORRECT_KEY: &str = "correct the Secret in the drill namespace, without quotes around its values; if this server needs another key, name its Secret in `drill.endpointSecrets`";
 pub(super) const AFTER_PASSWORD_CHANGE: &str =
     "if a system password was changed after the backup, repeat the drill after the next backup";
-/// The replay brings back a password of production, with which the copy's probes fail.
+/// The hint for a copy that stops responding. The replay of the binlogs can bring back a password
+/// of production, with which the probes of the copy's pod fail.
 pub(super) const AFTER_LOST_COPY: &str = "if the password of `monitor` or another system user was changed after the backup, repeat the drill after the next backup; otherwise check that the copy's pod stays ready, and that pods in the drill namespace can reach each other";
 
 /// MySQL's `ER_ACCESS_DENIED_ERROR`.

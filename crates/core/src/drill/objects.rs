@@ -23,13 +23,15 @@ pub(super) const OPERATOR_JOBS: [&str; 3] = [
     REPLAY_JOB,
 ];
 
-/// The operator removes this from its Jobs only while their finished Restore exists.
+/// The operator removes this finalizer from its Jobs only while their finished Restore exists. So
+/// leeward removes it itself before it deletes a Job.
 const KEEP_JOB_FINALIZER: &str = "internal.percona.com/keep-job";
 
 /// Everything in the drill namespace.
 ///
-/// The fields must be read in this order. A dependent that is newer than the list of its owners would
-/// look abandoned, and a pod that is older than its finished Job would lack the verdict.
+/// The caller must list the objects in the order of the fields. If owners were listed before their
+/// dependents, a dependent that is created in between would look abandoned. If pods were listed
+/// before Jobs, the pod of a Job that finishes in between would lack the verdict.
 #[derive(Debug, Clone, Default)]
 pub struct DrillObjects {
     pub records: DrillRecords,

@@ -29,12 +29,14 @@ pub struct BackupEvidence {
     pub needs_keyring: bool,
 }
 
-/// The expected result of a Restore. It is stored there, because the bucket changes during a drill.
+/// The expected result of a Restore. It is stored in an annotation of the Restore, because the
+/// bucket changes during a drill.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Expectation {
     pub backup: String,
     pub storage: String,
-    /// A GTID set. The copy has more: its own transactions, and those uploaded since.
+    /// The GTID set that the copy must contain. The copy also has its own transactions, and those
+    /// that were uploaded after the plan was made.
     pub gtids: String,
     pub until: Option<Timestamp>,
     pub limitations: Vec<String>,
@@ -56,7 +58,7 @@ pub struct DrillPlan {
 
 impl DrillPlan {
     /// # Errors
-    /// Fails if the bucket already shows that the drill would.
+    /// Fails if the objects in the bucket already show that the drill cannot pass.
     pub fn new(source: DrillSource, evidence: &BackupEvidence) -> Result<Self, DrillFailure> {
         let name = &source.backup.meta.name;
         let restorability = &evidence.restorability;
@@ -152,7 +154,8 @@ impl DrillPlan {
             .trim_end_matches('/');
         let folder = path.rsplit_once('/').map_or(path, |(folder, _)| folder);
 
-        // Without `resources`, XtraBackup prepares the data with 100 MB.
+        // Give the Restore the copy's `resources`. Without them, XtraBackup prepares the data with
+        // only 100 MB of memory.
         let mut spec = pick(&copy["spec"]["pxc"], &["resources"]);
         spec["pxcCluster"] = json!(NAME);
         spec["containerOptions"] = options.clone();

@@ -43,7 +43,8 @@ impl Assessment {
     /// they say nothing about its current data.
     pub fn from_backups(backups: &[&Restorability], has_newer_backup: bool) -> Self {
         let best = best_backup(backups.iter().copied().enumerate(), |(_, backup)| backup);
-        // A gap that only older backups have is closed, so it is no failure.
+        // Check only the binlogs of the best backup. A gap that only older backups have does not
+        // keep the current data from being restored, so it is no failure.
         let has_open_break =
             !has_newer_backup && best.is_some_and(|(_, backup)| backup.binlog_break().is_some());
         let needs_upgrade =

@@ -20,7 +20,8 @@ use super::{
 use crate::model::live::{ErrorReason, RequestError};
 use crate::model::stored_object::{Md5Digest, StoredObject};
 
-/// The file that xbcloud 2.4, for `MySQL` 5.7, looks for instead.
+/// The file that xbcloud 2.4, for `MySQL` 5.7, looks for after an upload. Later versions look for
+/// `TABLESPACE_MAP`.
 const INFO_FILE: &str = "xtrabackup_info";
 /// `xtrabackup --prepare` fails without these.
 const PREPARE_FILES: [&str; 2] = ["xtrabackup_checkpoints", "xtrabackup_logfile"];
@@ -135,7 +136,7 @@ impl<'a> Audit<'a> {
             audit.check_upload(upload, name, manifest.transpose()?.as_deref());
         }
 
-        // A read that fails must not hide damage that is already known.
+        // Read the metadata only if no damage is known, so that a failed read cannot hide damage.
         if audit.damage.is_empty()
             && let Err(error) =
                 audit.check_metadata(backup, versions, |object| read(object, MAX_METADATA_BYTES))
@@ -289,7 +290,8 @@ impl<'a> Audit<'a> {
         Ok(())
     }
 
-    /// Only a full backup can be complete.
+    /// Records damage or a doubt unless `kind` is a full backup, because only a full backup can
+    /// count as complete.
     fn judge_kind(&mut self, kind: BackupKind, versions: RestoreVersions) {
         let doubt = match kind {
             BackupKind::Full => return,
@@ -331,8 +333,9 @@ impl<'a> Audit<'a> {
         }
     }
 
-    /// Up to 1.18, every restore reads `sst_info`. Later ones need it only to find the transition key
-    /// of a backup Job.
+    /// Records damage or a doubt if a restore may need the missing `sst_info`. Up to `crVersion`
+    /// 1.18, every restore reads that file. Later versions need it only to find the transition key
+    /// of a backup that a Job has made.
     fn judge_missing_sst_info(
         &mut self,
         backup: &StoredBackup<'_>,

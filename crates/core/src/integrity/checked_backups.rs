@@ -97,8 +97,9 @@ impl CheckedBackups {
             result.pitr_refused || (result.unchecked().is_none() && result.binlogs.is_empty())
         });
 
-        // A restore of `backup` needs the binlogs that follow each later backup, and crosses each
-        // later gap.
+        // The check of another backup can refute the reported time. A restore of `backup` needs the
+        // binlogs that follow each later backup, and crosses each later gap. So it cannot reach
+        // further than a check of those binlogs does.
         let refutes = |result: &Restorability| {
             let shares_binlogs = result.finished_at >= backup.completed_at
                 || gaps_after(result).any(|(_, gap)| Some(gap.to) > backup.completed_at);

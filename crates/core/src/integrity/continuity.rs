@@ -78,7 +78,8 @@ impl Gap {
         let last_number = |gtids: &str| gtids.rsplit([':', '-']).next()?.parse::<u64>().ok();
         let (timeline, _) = self.gtids.rsplit_once(':')?;
         let last = last_number(&self.gtids)?;
-        // The number of a tagged transaction says nothing about the others.
+        // Use the last replayed transaction only if it has the same source as the gap. Each GTID
+        // tag has its own numbers, so a tagged transaction says nothing about untagged ones.
         let replayed = replay
             .last_transaction
             .as_deref()
@@ -147,8 +148,9 @@ impl Continuity {
         }
     }
 
-    /// Withdraws the promise of a replay. `reason` becomes the result, unless that would hide the
-    /// need for a new backup, or a failed read.
+    /// Returns this result without its claim that transactions can be replayed. The result is
+    /// normally `reason`. A gap, another timeline, an existing obstacle and a failed read keep
+    /// their state, so that the need for a new backup or the failure stays visible.
     #[doc(hidden)]
     #[must_use]
     pub fn without_replay(self, reason: Self) -> Self {

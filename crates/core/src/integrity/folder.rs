@@ -22,7 +22,8 @@ impl FolderContents {
         let keys = || objects.iter().map(|object| object.key.as_str());
         let folders = || subfolders.iter().map(String::as_str);
 
-        // Other programs write `.md5` files too, so an unusual name needs a second sign.
+        // Other programs write `.md5` files too. So a name that the operator did not choose counts
+        // as a backup only if it also has a `.meta.json` or an `.sst_info` folder.
         let with_metadata: BTreeSet<&str> = keys()
             .filter_map(|key| key.strip_suffix(".meta.json"))
             .chain(folders().filter_map(|path| path.strip_suffix(SST_INFO_SUFFIX)))

@@ -50,7 +50,8 @@ impl BackupCommand {
     pub(super) fn filters_tables(&self) -> bool {
         self.0.replace('_', "-").split_whitespace().any(|argument| {
             let (name, value) = argument.split_once('=').unwrap_or((argument, ""));
-            // A volume has this folder, which is no database.
+            // A filter for `lost+found` loses no table. That folder belongs to the volume's file
+            // system, and is not a database.
             TABLE_FILTERS.contains(&name) && value != "lost+found"
         })
     }

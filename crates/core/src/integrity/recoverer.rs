@@ -38,7 +38,7 @@ pub enum Recoverer {
     ByName,
     /// From 1.20 on: all binlogs of the backup's timeline that end after it.
     ByGtid,
-    /// Any of them. Only what holds for all is promised.
+    /// The version is unknown. A result claims only what holds for all the other variants.
     #[default]
     Unknown,
     /// 1.19: like [`Self::ByName`], but it does not find `sst_info`. It looks for an overlap with
@@ -86,8 +86,10 @@ impl<'a> BinlogComparison<'a> {
                 .any(|version| version.may_select_older_binlogs())
     }
 
-    /// Returns whether an older binlog matters only if it has transactions from after the backup, and
-    /// so was uploaded after it.
+    /// Returns whether the unread, older binlogs can change the result only if one of them is a
+    /// *late upload*. That is a binlog that began early but has transactions from after the backup,
+    /// and so was uploaded after it. The caller then uses `includes_late_uploads` to decide whether
+    /// to read on.
     #[doc(hidden)]
     pub fn lacks_only_late_uploads(&self) -> bool {
         let (later, earlier): (Vec<&Binlog>, Vec<&Binlog>) = self
@@ -106,7 +108,9 @@ impl<'a> BinlogComparison<'a> {
             return true;
         }
 
-        // Numbers that go back may be the set of an unread binlog, repeated by a stale cache.
+        // If a binlog from after the backup has lower numbers than all earlier ones, the
+        // collector's stale cache may have given it the GTID set of an unread binlog. Older binlogs
+        // then have to be read to find out.
         let lowest_number = |binlogs: &[&Binlog]| {
             let on_timeline = binlogs.iter().filter(|binlog| self.is_on_timeline(binlog));
             on_timeline
@@ -146,6 +150,7 @@ impl<'a> BinlogComparison<'a> {
         by_key.into_values().rev().collect()
     }
 
+    /// Returns whether the binlogs continue the backup, for every recoverer that a restore may use.
     /// `end_time` returns the time of a binlog's last event. It is only called for the binlogs at
     /// the end of a continuous run.
     pub fn continuity(&self, mut end_time: impl FnMut(&StoredBinlog) -> Timestamp) -> Continuity {
@@ -211,7 +216,8 @@ impl<'a> BinlogComparison<'a> {
         let mut last_transaction = (transactions > 0).then(|| format!("{timeline}:{}", end.number));
         let mut last_binlog = end.binlog;
 
-        // Each tag numbers its transactions separately. Those after a gap are out of reach.
+        // Follow each GTID tag separately, because it has its own numbers. Count only the binlogs
+        // before the first gap in the untagged transactions, because a safe replay ends there.
         let start_of = |binlog: Option<&StoredBinlog>| binlog.map(|binlog| binlog.first_event_at);
         let reachable = binlogs.iter().copied().filter(|binlog| {
             missing.is_empty() || Some(binlog.stored.first_event_at) <= start_of(end.binlog)
@@ -257,7 +263,8 @@ impl<'a> BinlogComparison<'a> {
         if let Some(reason) = doubt {
             return not_checked(reason);
         }
-        // A new timeline has a source that the backup cannot know.
+        // A new timeline has a UUID that the backup cannot contain. So a foreign binlog that shares
+        // a source with the backup is not from a new timeline, and its meaning is unknown.
         let is_known_source =
             |binlog: &Binlog| binlog.gtids.shares_a_source_with(&self.position.executed);
         if self.foreign_binlogs().any(is_known_source) {
@@ -396,7 +403,8 @@ impl<'a> BinlogComparison<'a> {
     }
 }
 
-/// Returns what holds for both of two versions.
+/// Combines the results for two versions of the recoverer into one that claims only what holds for
+/// both.
 fn common_result(first: Continuity, second: Continuity) -> Continuity {
     match (&first, &second) {
         (Continuity::NotChecked(_), _) => first,

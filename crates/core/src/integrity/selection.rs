@@ -86,13 +86,15 @@ impl<'a> BinlogComparison<'a> {
         }
     }
 
+    /// Returns whether the recoverer, which walks from the newest binlog backwards, stops at
+    /// `binlog` because it overlaps the backup.
     fn ends_selection(&self, binlog: &Binlog) -> bool {
         let executed = &self.position.executed;
         if self.recoverer == Recoverer::ByGtid {
             return binlog.gtids.overlaps(executed);
         }
 
-        // These versions cut the backup's set off after its first interval.
+        // Recoverers up to 1.19 compare only the first interval of the backup's GTID set.
         let uuid = self.start_uuid();
         let first_interval = executed.intervals(uuid).first();
         first_interval.is_some_and(|numbers| binlog.gtids.has_any_of(uuid, numbers))

@@ -56,7 +56,8 @@ fn collect_ranges(backups: &[(&str, &Restorability)]) -> Vec<RestorableRange> {
         };
 
         let storage = backup.longest_replay().map(|(check, _)| &check.storage);
-        // Without binlogs, a backup restores only its end, which is not known here.
+        // Without binlogs, a backup restores only the moment at which it ended. Skip it if that
+        // moment is not known exactly, which `finished_by` indicates.
         if storage.is_none() && backup.finished_by.is_some() {
             continue;
         }
@@ -98,7 +99,8 @@ fn collect_gaps(backups: &[(&str, &Restorability)]) -> Vec<Gap> {
 impl Restorability {
     /// Returns whether this backup restores a time after `gap` without crossing it.
     pub fn closes(&self, gap: &Gap) -> bool {
-        // The time is not enough: a backup finishes some time after its last transaction.
+        // Also require that the gap does not follow this backup. Comparing the times is not enough,
+        // because a backup finishes some time after its last transaction.
         self.restorable_until() >= Some(gap.to)
             && self.open_gaps().iter().all(|own| own.to != gap.to)
     }

@@ -22,7 +22,8 @@ pub struct RestoreVersions {
 }
 
 impl RestoreVersions {
-    /// A version that is empty or invalid counts as unknown, which never promises more.
+    /// Parses both versions. An empty or invalid version counts as unknown. That is safe, because
+    /// no check claims more for an unknown version than for a known one.
     pub fn parse(operator: Option<&str>, cr_version: &str) -> Self {
         Self {
             operator: operator.and_then(|text| Version::parse(text).ok()),
@@ -68,7 +69,8 @@ impl RestoreVersions {
         self.cr_version.is_some_and(|version| version.minor <= 17)
     }
 
-    /// Returns the state of any binlogs, unless a restore is known to run the recoverer.
+    /// Returns the result that applies to all binlogs if a restore skips the replay, or may skip
+    /// it. Returns `None` if the versions do not restrict the replay.
     pub fn replay_restriction(self) -> Option<Continuity> {
         if !self.depends_on_operator() {
             return None;

@@ -84,7 +84,8 @@ impl ExpirationFacts<'_> {
     }
 
     fn note_unread(&self) -> Option<Finding> {
-        // Without keys, the checks of the backup say that nothing was read.
+        // Skip `NotRequested`. In a run without keys, the checks of the backup already say that
+        // nothing was read.
         let error = self
             .expirations
             .errors()

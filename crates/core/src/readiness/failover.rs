@@ -115,8 +115,8 @@ impl ProvenRecovery {
         (has_problem || results.len() == self.secret_count).then_some(results)
     }
 
-    /// Returns the result for a target whose Secret is missing or incomplete. One that Git has may still
-    /// arrive.
+    /// Returns a refusal if a Secret of the target is missing or incomplete. A Secret that is in
+    /// Git but not applied yet gets only a warning, because it may still arrive.
     #[doc(hidden)]
     pub fn judge_secrets(&self, target: &str) -> Option<Finding> {
         if let Some(problem) = self
@@ -295,8 +295,8 @@ fn missing_target(storage: &Storage) -> CheckResult {
         .hint("add a bucket on a second server, or volumes, to `targets` in leeward.yaml")
 }
 
-/// The planner's hints are for `plan` and `propose`. `check` lacks their flags, and must not suggest
-/// opening an incident.
+/// Rewrites a hint of the planner for the output of `check`. Those hints are written for `plan` and
+/// `propose`, but `check` lacks their flags and must not suggest opening an incident.
 fn adapt_hint(id: &str, hint: Option<&Hint>, plan_command: &SuggestedCommand) -> Hint {
     let plan = plan_command.clone();
     match hint {

@@ -6,7 +6,8 @@
 use crate::diagnose::{Cause, Side, diagnose_probe};
 use crate::model::probe::{ProbeFinding, ProbeLog};
 
-/// These can be due to this machine's address, clock or trusted CAs, or pass within minutes.
+/// The causes that do not show that the pods fail too. They can be due to this machine's address,
+/// clock or trusted CAs, or pass within minutes.
 const INCONCLUSIVE_CAUSES: [Cause; 6] = [
     Cause::AccessDenied,
     Cause::CannotTell,
@@ -38,7 +39,8 @@ impl Health {
 
         let cause = diagnose_probe(log).cause;
         if cause.side() != Side::None {
-            // Private DNS and a firewall that drops packets look like a host that is down.
+            // A probe that has not reached the host proves nothing, because private DNS and a
+            // firewall that drops packets look like a host that is down.
             let is_conclusive = log.has_reached_host && !INCONCLUSIVE_CAUSES.contains(&cause);
             return if is_conclusive {
                 Self::Fails(cause)

@@ -49,17 +49,22 @@ impl KeyRehearsal {
     }
 }
 
-/// Leaves out flags and commands, which belong to a real rotation.
+/// Returns the hint of `failure` if it is plain advice. Hints with flags or commands are left out,
+/// because they belong to a real rotation.
 fn advice(failure: &Failure) -> Option<&Hint> {
     let hint = failure.hint.as_ref();
     hint.filter(|hint| matches!(hint, Hint::Advice(_)))
 }
 
-/// Returns whether a run with these variables stands for the job of `advance`. Otherwise, what it
-/// lacks says nothing about that job. The generated jobs define the variables even if they are empty.
+/// Returns whether the environment `variables` show that this run is set up to create keys like the
+/// job of `advance`. Otherwise, a setting or program that this run lacks says nothing about that
+/// job. Only the names count, because the generated jobs define the variables even if they are
+/// empty.
 pub fn has_key_settings(variables: &[String]) -> bool {
     let has = |prefix| variables.iter().any(|name| name.starts_with(prefix));
-    // On GitLab, a job from 0.2.0 gets the project's variables, but installs no programs.
+    // On GitLab, a job that leeward 0.2.0 generated gets the project's variables, but installs no
+    // programs. So a GitLab job, which `LEEWARD_ARCHIVE_SHA256` identifies, also needs
+    // `LEEWARD_PROGRAMS`.
     let is_pipeline = has("LEEWARD_ARCHIVE_SHA256");
     has("LEEWARD_MINIO_ADMINS") && (!is_pipeline || has("LEEWARD_PROGRAMS"))
 }

@@ -98,7 +98,8 @@ impl SharedFolders {
         let find_storage = |name: &str| {
             let storage = user.spec.storages.get(name)?;
             let location = storage.resolved_location()?;
-            // The Secret of an Azure storage selects its account.
+            // Skip a location that cannot be compared: one with a variable, or one outside S3. On
+            // Azure, the account is in the storage's Secret.
             if storage.kind() != "s3" || has_variable(&location) {
                 return None;
             }
@@ -159,9 +160,10 @@ impl SharedFolders {
         }
     }
 
-    /// Two live collectors in one folder fail the check, and so does a newest backup that was overwritten.
-    /// Settings in Git get a warning, because a controller can change a folder in ways that leeward does
-    /// not see.
+    /// Returns the conflicts of each cluster. Two live collectors in one folder fail the check, and
+    /// so does a newest backup that was overwritten. Schedules that can coincide get a warning. So
+    /// do collectors that only Git shows, because a controller can change a folder in ways that
+    /// leeward does not see.
     pub fn find_conflicts(&self) -> FolderConflicts {
         let mut conflicts = FolderConflicts::new();
         for writers in self.collectors.values() {

@@ -22,7 +22,8 @@ pub struct ExpectedActivity<'a> {
     /// The live settings.
     pub spec: &'a BackupSpec,
     pub backups: &'a [BackupObject],
-    /// When the newest stage of an incident was merged. It has responded to all earlier failures.
+    /// When the newest stage of an incident was merged. Runs that were missed before then are
+    /// ignored, because that stage has already responded to them.
     pub merged_at: Option<Timestamp>,
     pub now: Timestamp,
 }
@@ -52,7 +53,8 @@ impl<'a> ExpectedActivity<'a> {
 
     /// Returns the S3 storage that should be receiving binlogs, and the Backup that they continue.
     pub fn binlog_source(&self) -> Option<(&Storage, &BackupObject)> {
-        // Until then, `verify` watches the new collector.
+        // Expect no binlogs shortly after a merge. While the change rolls out, `verify` watches the
+        // new collector.
         let is_rolling_out = self
             .merged_at
             .is_some_and(|time| self.now.duration_since(time) <= MAX_ROLLOUT_TIME);

@@ -5,8 +5,9 @@ use crate::model::finding::{Finding, Level};
 use crate::source_proof::Provenance;
 use crate::suggestion::{Subcommand, SuggestedCommand};
 
-/// An assumed source passes only if the live cluster fits it and can hold no proof, as when
-/// `kubectl` or an OCI artifact deploys it.
+/// Converts `provenance` into the result of the check `source`. A source that is only assumed
+/// passes if the live cluster was read and can neither prove it nor rule it out, as when `kubectl`
+/// or an OCI artifact deploys the cluster.
 pub fn check_source(provenance: &Provenance) -> CheckResult {
     let check = CheckKind::Source;
     match provenance {

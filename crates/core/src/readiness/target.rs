@@ -94,7 +94,8 @@ pub fn unchecked_target(target: &str, reason: &str) -> Finding {
 }
 
 /// Marks the passed probe of a Service as not checked, in a repository with several sites. This
-/// machine resolves the Services of one site at most. A problem stays, because one site has it.
+/// machine resolves the Services of one site at most, so the probe may have reached another site's
+/// storage. A failed probe keeps its result, because at least one site has that problem.
 #[doc(hidden)]
 pub fn discount_service_probe(
     result: CheckResult,

@@ -27,7 +27,8 @@ pub fn judge_versions(
         }
     }
 
-    // The version in Git does not prove which one runs.
+    // Report a failed read even if Git has a version, because Git does not prove which version
+    // runs.
     unchecked.extend_from_slice(read_errors);
     if !unchecked.is_empty() {
         results.push(CHECK.not_checked(unchecked.join("; ")).optional_hint(hint));

@@ -34,7 +34,7 @@ pub struct SecretFilter {
     contexts: BTreeSet<String>,
     /// By the name and then the namespace of the cluster.
     observations: BTreeMap<String, BTreeMap<String, BTreeSet<Observation>>>,
-    /// What the live owners of a cluster have shown.
+    /// The source of each cluster, as found by following its live owners.
     traced_sources: BTreeMap<Observation, Source>,
     /// Whether all roots were visited, so that a cluster without a declaration is not in Git.
     has_all_roots: bool,
@@ -268,7 +268,9 @@ impl SecretFilter {
         self.pending.insert(observation);
     }
 
-    /// Returns whether the builder has judged a Backup that it would judge differently with `cluster`.
+    /// Returns whether the builder has to start again because of the newly observed `cluster`. That
+    /// is so if the builder took one of the cluster's values for an outdated value of a Backup, or
+    /// has added a Backup of this cluster while assuming another source.
     fn changes_added_backups(&self, cluster: &Observation) -> bool {
         let Some(builder) = &self.builder else {
             return false;
@@ -302,7 +304,7 @@ impl SecretFilter {
             && self.compare(&observation).1.source == Source::Unknown
     }
 
-    /// Adds what the live owners of `cluster` have shown.
+    /// Records the `source` that was found by following the live owners of `cluster`.
     pub(super) fn add_traced_source(&mut self, cluster: &Value, source: Source) {
         if let Some(observation) = Observation::new(PXC_KIND, cluster) {
             self.traced_sources.insert(observation, source);

@@ -52,7 +52,8 @@ impl Origin {
 pub(super) struct LiveEvidence<'a> {
     /// `None` for a Backup, which has the source of its cluster.
     pub(super) applier: Option<&'a Applier>,
-    /// The source that counts unless Git has the object's owner.
+    /// The source that the live objects suggest. It applies only if Git does not settle the source,
+    /// for example by declaring the object's owner.
     pub(super) source: Source,
 }
 
@@ -71,8 +72,9 @@ pub(super) struct DeclaredCluster {
     pub(super) namespace: Option<String>,
     pub(super) settings: Value,
     declaration: Declaration,
-    /// Whether the cluster gets any value from a Secret. One that Git lacks may then come from a patch
-    /// of the Kustomization, or from a reference in an earlier commit.
+    /// Whether the cluster gets any value from a Secret. If so, a live value that Git lacks may be
+    /// secret too: it may come from a patch of the Kustomization, or from a reference in an earlier
+    /// commit.
     has_secret_source: bool,
     /// The appliers whose inputs are all in Git.
     known_appliers: Vec<Applier>,
@@ -124,7 +126,9 @@ impl DeclaredCluster {
         (self.namespace.as_deref()).is_none_or(|known| known == namespace)
     }
 
-    /// With `has_unread_root`, the object may belong to a declaration that is missing.
+    /// Finds the origin of each `live` setting by comparing it with this declaration. With
+    /// `has_unread_root`, the source is never public, because the object may belong to a
+    /// declaration that could not be read.
     pub(super) fn compare(
         &self,
         live: &Value,
@@ -206,9 +210,12 @@ impl Comparison {
         }
     }
 
-    /// Compares the settings of a Backup with the `current_values` of all clusters. A command must not
-    /// read a value that no cluster has any more from the variables of Git. About a value that a cluster
-    /// has, that cluster knows more than a Backup whose source is unknown.
+    /// Corrects the origins of a Backup's settings, given the `current_values` of all live
+    /// clusters.
+    ///
+    /// A reference whose value no cluster has any more becomes an `EarlierReference`, so that no
+    /// command takes that value from the variable in Git. If the Backup's source is unknown, a
+    /// value becomes public if only clusters with a public source have it.
     pub(super) fn mark_earlier_values(&mut self, current_values: &BTreeMap<String, Source>) {
         for setting in &mut self.settings {
             match (&setting.origin, current_values.get(&setting.value)) {
@@ -223,8 +230,10 @@ impl Comparison {
         }
     }
 
-    /// Is smallest for the declaration that has the most settings in clear text. Among equal ones, it
-    /// prefers that with the object's owner, and then the one that hides the most.
+    /// Returns a sort key that is smallest for the declaration that fits the live object best. That
+    /// is the one with the fewest settings that differ from Git, and then with the fewest
+    /// references. Among equal ones, the key prefers the declaration with the object's owner, and
+    /// then the one that hides the most.
     pub(super) fn distance(&self) -> impl Ord + use<> {
         let counts = (self.difference_count, self.secret_values.len());
         (counts, !self.has_owner, Reverse(self.source))
@@ -271,7 +280,9 @@ pub(super) fn list_fields(settings: &Value) -> BTreeSet<(String, String)> {
     fields
 }
 
-/// The name of a storage is needed to act on it, and leeward writes its annotations itself.
+/// Returns whether the origin of the field at `pointer` is tracked, so that reports can hide its
+/// value. That holds for the known fields, except types, storage names and leeward's annotations.
+/// The user needs the name of a storage to act on it, and leeward writes its annotations itself.
 fn is_reported(pointer: &str) -> bool {
     is_known_field(pointer)
         && !pointer.ends_with("/storageName")

@@ -43,7 +43,7 @@ pub fn secret_values(value: &Value) -> Vec<String> {
         _ => collect_from_value(value, &mut secrets),
     }
 
-    // The heuristics overlap.
+    // Remove duplicates, because several heuristics can find the same secret.
     let mut seen = HashSet::new();
     secrets.retain(|secret| seen.insert(secret.clone()));
     secrets
@@ -210,7 +210,8 @@ pub(super) fn collect_from_text(text: &str, secrets: &mut Vec<String>) {
 /// Removes quotes, commas and semicolons from both ends of `text`.
 fn trim_punctuation(text: &str) -> &str {
     let text = text.trim_matches(['"', '\'', '`', ',', ';']);
-    // The brace of a variable stays, and that of an enclosing mapping does not.
+    // Keep the closing brace of a variable such as `${NAME}`, but remove that of an enclosing
+    // mapping.
     if text.contains('{') {
         text
     } else {
@@ -220,7 +221,8 @@ fn trim_punctuation(text: &str) -> &str {
 
 /// Returns the value of a field whose name marks it as a secret, rather than as a reference to one.
 pub(super) fn field_secret(key: &str, value: &Value) -> Option<String> {
-    // Its value is an incident id, which is also part of the names of Backups and schedules.
+    // This annotation holds an incident id, which is no secret. Redacting it would also hide a part
+    // of the names of Backups and schedules.
     if key == REVISION_ANNOTATION {
         return None;
     }

@@ -38,7 +38,7 @@ impl Source {
         self == Self::Public
     }
 
-    /// Returns the source that a Kustomization or an Application is for the manifests in Git.
+    /// Returns the source of the objects that `owner`, a Kustomization or an Application, applies.
     /// `substitution` has the variables of a Kustomization.
     pub(crate) fn of_owner(owner: &Value, substitution: Option<&Substitution>) -> Self {
         if substitution.is_some_and(Substitution::may_have_secrets) || has_plugin(owner) {
@@ -66,7 +66,8 @@ impl Source {
             let Some(id) = find_owner(current) else {
                 return Ok(Self::without_owner(current));
             };
-            // The first Kustomization of Flux applies itself.
+            // A cycle is normal, because Flux's bootstrap Kustomization applies itself. Every owner
+            // on the way was public, so the object is too.
             if !visited.insert(id.clone()) {
                 return Ok(Self::Public);
             }
@@ -83,7 +84,9 @@ impl Source {
         Ok(Self::Unknown)
     }
 
-    /// Unlike [`Self::of_owner`], this cannot see which files are encrypted or which values are set.
+    /// Like [`Self::of_owner`], for an owner that was read from the API server. That does not show
+    /// which files are encrypted or which values are set, so any decryption and any Secret in
+    /// `valuesFrom` count as a secret source.
     fn of_live_owner(owner: &Value) -> Self {
         let spec = &owner["spec"];
         let is_secret = |reference: &Value| reference["kind"] == "Secret";

@@ -62,7 +62,8 @@ impl KnownBug {
         let version = if self.follows_cr_version {
             versions.cr_version.or(versions.operator)
         } else {
-            // The operator is at least as new as `crVersion`, which may already decide.
+            // Without the operator's version, `crVersion` is a lower bound for it. That decides if
+            // `crVersion` already has the fix, or has a bug that was never fixed.
             let is_decisive = |oldest: &Version| match self.fixed {
                 Some(fixed) => *oldest >= fixed,
                 None => self.is_in(*oldest),

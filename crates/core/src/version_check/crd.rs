@@ -10,8 +10,9 @@ use crate::integrity::RestoreVersions;
 use crate::model::finding::{Finding, Level, ids};
 use crate::model::object::{PXC_GROUP, PXC_KIND, RESTORE_KIND};
 
-/// A kind, one of its fields, and the minor version that added the field. The first row is the
-/// only one whose absence always does damage.
+/// The fields whose absence shows that a CRD is outdated. Each row has a kind, one of its fields,
+/// and the minor version that added the field. The first row is the only one whose absence always
+/// does damage.
 const MARKERS: [(&str, &str, u32); 9] = [
     (RESTORE_KIND, "status.clusterSize", 17),
     (PXC_KIND, "spec.backup.allowParallel", 13),

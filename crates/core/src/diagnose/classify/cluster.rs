@@ -20,11 +20,13 @@ const DISK_FULL: &str = "no space left on device|disk quota exceeded|enospc";
 
 /// The errors of the API server, the scheduler, the kubelet and the operator's validation.
 pub(super) static SIGNATURES: &[Signature] = &[
-    // Only a row of `kubectl get events` shows which object is meant.
+    // A pod has started or a volume was provisioned, which ends the faults that list `OBJECT_READY`
+    // in `until`. The line must be a row of `kubectl get events`, because only such a row shows
+    // which object is meant.
     signature(OBJECT_READY, Progress, LIBRARIES)
         .phrases("started container|container started|successfully provisioned volume")
         .with(" pod/| persistentvolumeclaim/"),
-    // Every node fails this probe while it starts.
+    // The cause is only `Possible`, because every database node fails this probe while it starts.
     cause("readiness-probe", DatabaseSide, Possible, LIBRARIES).phrases("readiness probe failed").with("mysql"),
     cause("mysqld-full", DatabaseSide, Certain, LIBRARIES)
         .phrases("errcode: 28|os errno 28")
@@ -148,7 +150,8 @@ pub(super) static SIGNATURES: &[Signature] = &[
         "the operator's Role needs `update` on `perconaxtradbclusterrestores/finalizers` and \
          `perconaxtradbclusterbackups/finalizers`, which OpenShift enforces. Add that rule",
     ),
-    // A denied request for pods comes from the user's `kubectl`.
+    // `Error from server (` marks a denied request of the user's own `kubectl`. That says nothing
+    // about the operator's rights, so it is excluded.
     cause("rights", ClusterWiring, Certain, LIBRARIES)
         .phrases("is forbidden: user|error looking up service account")
         .without("error from server (")

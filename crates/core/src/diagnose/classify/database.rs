@@ -122,7 +122,7 @@ pub(super) static SIGNATURES: &[Signature] = &[
     cause("keyring", DatabaseSide, Likely, BUG_REPORTS)
         .topics("keyring_vault|component_keyring|keyring plugin|keyring component")
         .with("could not connect|curl|failed|cannot|unable")
-        // With a URL, the host identifies the service.
+        // Exclude a line with a URL, because its host shows more reliably which service failed.
         .without("://")
         .advise(
             LookAtDatabase,

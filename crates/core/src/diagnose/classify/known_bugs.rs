@@ -1,5 +1,5 @@
-//! Distinctive errors that bugs cause. For the operator, `compatibility/bugs.yaml` adds the versions
-//! and the workaround to the advice.
+//! Distinctive errors that bugs cause. For a bug of the operator, `version_check/bugs.yaml` adds
+//! the affected versions and the workaround to the advice.
 
 use super::operator::COLLECTOR_RESPONDS;
 use crate::diagnose::classify::signature::source::{BUG_REPORTS, OPERATOR_CODE};

@@ -41,7 +41,8 @@ static ALL_TABLES: [&[Signature]; 12] = [
 
 /// Returns the signature of a line, or `None` if the line does not matter for a diagnosis.
 pub(super) fn classify(line: &ParsedLine) -> Option<&'static Signature> {
-    // A command may contain any text, such as the error that it prints or searches for.
+    // A command that `set -x` printed may contain any text, such as an error that it echoes or
+    // searches for. So match it only against the lines that report no failure.
     if line.is_command && line.response.is_none() {
         return script::NORMAL_LINES
             .iter()
@@ -63,7 +64,9 @@ pub(super) fn classify(line: &ParsedLine) -> Option<&'static Signature> {
             s3::SIGNATURES,
         ],
     };
-    // A response is a reason in itself, and may quote the errors of the server's own disks and pods.
+    // Skip two groups of tables if the line quotes an HTTP response. The Kubernetes errors do not
+    // apply, because the response may quote errors of the server's own disks and pods. The tables
+    // for failures without a reason do not apply, because the response is the reason.
     let (for_cluster, without_reason): (&[&[Signature]], &[&[Signature]]) = match line.response {
         Some(_) => (&[], &[]),
         None => (

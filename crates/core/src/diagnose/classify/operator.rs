@@ -13,10 +13,12 @@ pub(in crate::diagnose) const BACKUP_STARTED: &str = "proceeds";
 pub(in crate::diagnose) const BACKUP_ENDED: &str = "backup-ended";
 pub(super) const COLLECTOR_RESPONDS: &str = "collector-responds";
 const BACKUP_PROCEEDS: &[&str] = &[BACKUP_STARTED, BACKUP_ENDED];
-/// The operator does each of these only while the database runs, and while it reaches the API server.
+/// The signatures that show that the database runs and that the operator reaches the API server.
+/// The operator logs these lines only while both are true.
 pub(super) const DATABASE_RUNS: &[&str] = &[BACKUP_STARTED, BACKUP_ENDED, COLLECTOR_RESPONDS];
 pub(in crate::diagnose) const LOCK_SIGNATURE: &str = "waits-for-lock";
-/// The id of a line that is normal once, and a fault if it repeats.
+/// The id of the signature for the removal of a schedule. One such line is normal, but repeated
+/// lines show a fault.
 pub(in crate::diagnose) const SCHEDULE_SIGNATURE: &str = "schedule-removed";
 
 pub(super) static SIGNATURES: &[Signature] = &[

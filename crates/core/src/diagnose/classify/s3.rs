@@ -137,7 +137,8 @@ pub(super) static SIGNATURES: &[Signature] = &[
         .step(Step::Upload)
         .with("invalid argument")
         .advise(FixWiring, ADVICE_CHECKSUM),
-    // Every backup lists or looks for its bucket before it writes, with the same key.
+    // Every backup lists or looks for its bucket before it writes, with the same key. A wrong
+    // secret key would fail there, so a rejected signature on an upload has another cause.
     cause(UPLOAD_SIGNATURE, RequestRefused, Likely, BUG_REPORTS)
         .codes("SignatureDoesNotMatch|AuthenticationFailed")
         .phrases(SIGNATURE_MISMATCH)
@@ -161,7 +162,8 @@ pub(super) static SIGNATURES: &[Signature] = &[
         .codes("NoSuchBucket|ContainerNotFound")
         .phrases("bucket not found"),
     cause("bucket-gone", BucketMissing, Certain, OPERATOR_DOCS).phrases("bucket name does not exist|bucket name doesn't exist"),
-    // The server should return an empty list. The script then assumes that the backup exists.
+    // The server answers `NoSuchKey` where it should return an empty list. The backup script then
+    // assumes that the backup already exists.
     cause("list-without-key", S3Dialect, Likely, BUG_REPORTS)
         .codes("NoSuchKey")
         .step(Step::List)

@@ -18,7 +18,8 @@ use crate::model::cause::Remedy::{FixWiring, LookAtDatabase};
 
 /// Lines that report no failure, whatever else they contain.
 pub(super) static NORMAL_LINES: &[Signature] = &[
-    // The name of a table or file could match any other signature.
+    // Recognize these progress lines first, because the name of a table or file in them could match
+    // any other signature.
     signature("file-names", FalseAlarm, OPERATOR_DOCS).phrases(
         "successfully deleted chunk|successfully downloaded chunk|ms before retrying|\
          streaming ./|] done:|streaming <stdin>",
@@ -61,7 +62,8 @@ pub(super) static NORMAL_LINES: &[Signature] = &[
         .phrases("waitforfirstconsumer|waiting for first consumer|externalprovisioning")
         .without("failedscheduling|provisioningfailed"),
     signature("connected", Connected, OPERATOR_DOCS).phrases("xbcloud: successfully connected"),
-    // `Upload completed` is no success, because `sst_info` is uploaded before the data.
+    // `Upload completed` is not listed, because xbcloud also prints it for `sst_info`, which is
+    // uploaded before the data.
     signature("succeeded", Succeeded, OPERATOR_CODE)
         .phrases("backup was finished successfully|backup created successfully"),
     // The inner script prints this whatever its exit code.
@@ -139,7 +141,8 @@ pub(super) static CLOSING_LINES: &[Signature] = &[
             "the script found no backup data, which follows any failed transfer or upload. Look for an error earlier \
              in the log; if the backup goes to a volume, check its free space",
         ),
-    // A failed listing also leads to these, because the script then tries to delete the backup.
+    // The cause is only `Possible`. A failed listing also leads to these messages, because the
+    // script then tries to delete the backup.
     cause("backup-not-found", ClusterWiring, Possible, OPERATOR_CODE)
         .phrases(
             "doesn't exists!|backup not found|no backups found|backup files not found|download failed. cannot list|no binlogs to recover|\
@@ -169,7 +172,8 @@ pub(super) static SUMMARIES: &[Signature] = &[
             "xbcloud gave up an upload, and the log does not show why. A probe that writes shows whether the storage \
              accepts uploads",
         ),
-    // xbcloud also prints these if its input ends early.
+    // These lines have the lowest specificity, because xbcloud also prints them if its input ends
+    // early.
     signature("gave-up", UploadAbandoned, OPERATOR_DOCS)
         .phrases("xbcloud: upload failed|xbcloud: delete failed|xbcloud: download failed")
         .specificity(Closing),

@@ -210,11 +210,13 @@ impl Signature {
         (!names_cause || !is_routine || self.is_state) && self.pattern.matches(line)
     }
 
+    /// Lets the signature match a line at level `INFO` or lower, although it names a cause.
     pub(crate) const fn at_any_level(mut self) -> Self {
         self.is_state = true;
         self
     }
 
+    /// Makes the fault count as over once a later line matches one of the signatures in `ids`.
     pub(crate) const fn until(mut self, ids: &'static [&'static str]) -> Self {
         self.ended_by = ids;
         self
@@ -315,7 +317,8 @@ impl Signature {
         self
     }
 
-    /// Returns whether matching lines are recorded. A false alarm is, if it needs an explanation.
+    /// Returns whether matching lines are recorded. A false alarm is recorded only if it has advice
+    /// that explains it.
     pub(crate) fn is_evidence(&self) -> bool {
         self.meaning != LineMeaning::FalseAlarm || self.advice.is_some()
     }

@@ -25,8 +25,9 @@ const CURL_DNS_ERROR: &str = "couldn't resolve host name|could not resolve hostn
 const HTTP_CLIENTS: &str = "dial tcp|://|read tcp|write tcp|errno |urllib3|httpconnection|curl|xbcloud|http request failed";
 
 pub(super) static SIGNATURES: &[Signature] = &[
-    // A broken proxy would block another storage too. Go prints only the reason phrase if the proxy
-    // refuses a tunnel.
+    // A broken proxy counts as `ClusterWiring`, not as an outage, because it would block another
+    // storage too. If the proxy refuses a tunnel, Go prints only the HTTP reason phrase, such as
+    // `Forbidden`. The parser has replaced the URL before it with `://url`.
     cause("proxy", ClusterWiring, Likely, LIBRARIES)
         .phrases(
             "failed to connect to proxy|resolve proxy name|resolve proxy:|tunnel connection failed|\
@@ -179,7 +180,8 @@ pub(super) static SIGNATURES: &[Signature] = &[
     cause("probe-no-http", EndpointUnreachable, Possible, LIBRARIES)
         .phrases("invalid http version parsed|invalid http header parsed|message head is too large")
         .with("://"),
-    // A client's own time limit. The first request is small and has all the time to itself.
+    // A client's own time limit. The bucket check is the first request and is small, so a timeout
+    // there points to the storage rather than to a limit that is too low.
     cause("storage-deadline", EndpointUnreachable, Likely, BUG_REPORTS)
         .phrases("context deadline exceeded")
         .step(Step::CheckBucket),

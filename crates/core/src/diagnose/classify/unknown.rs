@@ -36,7 +36,8 @@ static EMPTY_RESPONSE: Signature = cause("refused", RequestRefused, Possible, S3
         "the storage returned an error without a message, as Ceph does, and this client does not print the error code. A \
          probe that writes shows it",
     );
-/// xbcloud and minio-go print no status, so the response may also be a server error.
+/// A response with neither a status nor a known code. xbcloud and minio-go print no status, so the
+/// response may also be a server error.
 static UNKNOWN_RESPONSE: Signature =
     cause("refused", RequestRefused, Possible, S3_ERRORS).specificity(General);
 
@@ -48,7 +49,8 @@ static DATABASE_NETWORK: Signature = cause("database-network", DatabaseSide, Cer
 static DATABASE_QUERY: Signature = cause("collector-database", DatabaseSide, Likely, BUG_REPORTS)
     .until(DATABASE_RUNS)
     .specificity(General);
-/// Galera also logs errors when a failed upload ends its state transfer.
+/// Any other error of the database. The cause is only `Possible`, because Galera also logs errors
+/// when a failed upload ends its state transfer.
 static DATABASE_ERROR: Signature = cause("mysqld-error", DatabaseSide, Possible, LIBRARIES)
     .until(DATABASE_RUNS)
     .specificity(General);

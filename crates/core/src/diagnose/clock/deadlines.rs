@@ -96,7 +96,8 @@ pub(super) fn binlog_clock(
         .seconds
         .and_then(|seconds| i64::try_from(seconds).ok())
         .map(SignedDuration::from_secs);
-    // After a break, the binlogs that the restore point needs are already lost.
+    // If the binlogs after the restore point are known to be broken, as by a gap, the missing
+    // transactions are already lost. There is then no deadline to report.
     let is_before_break = |point: &RestorePoint| {
         let result = facts.checked_backups.get(&point.backup);
         point.is_checked && result.and_then(Restorability::binlog_break).is_some()

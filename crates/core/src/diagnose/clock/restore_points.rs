@@ -185,7 +185,8 @@ fn all_restore_points(facts: &ClockFacts<'_>) -> Vec<RestorePoint> {
         let result = facts.checked_backups.get(&backup.meta.name);
         let checked_until = result.and_then(Restorability::restorable_until);
         let is_complete = result.is_some_and(Restorability::is_complete);
-        // A storage that has just returned the backup is good enough for a restore.
+        // If the check has just found the backup complete, its storage can serve a restore even
+        // though it counts as failed.
         let failed_storage = find_failed(&backup.storage).filter(|_| !is_complete);
 
         let end = RestorePoint {

@@ -23,7 +23,8 @@ pub fn compute_for_versions(facts: &ClockFacts<'_>, versions: RestoreVersions) -
         ..facts.clone()
     });
 
-    // A check of the backups has looked for the operator itself, and reports what it found.
+    // Set the obstacle only if no backup was checked. Such a check looks up the operator's version
+    // on its own, and `compute` has already reported its result.
     if facts.backup.pitr.enabled && facts.checked_backups.is_empty() {
         clock.version_obstacle = Some(format!("the binlogs {restriction}"));
     }

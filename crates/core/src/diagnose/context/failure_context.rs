@@ -59,8 +59,9 @@ pub struct FailurePeriod {
 }
 
 impl FailurePeriod {
-    /// Returns whether failures with this `cause` put the storage in doubt. Backups that have only not
-    /// started or not ended, for no known reason, say nothing about it.
+    /// Returns whether failures with this `cause` put the storage in doubt. If the cause is
+    /// unknown, at least one Backup must have failed. Backups that have merely not started or not
+    /// ended say nothing about the storage.
     #[doc(hidden)]
     pub fn may_concern_storage(&self, cause: Cause) -> bool {
         match cause.side() {

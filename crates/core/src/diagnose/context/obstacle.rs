@@ -67,7 +67,8 @@ pub(super) fn find_obstacles(
         .into_iter()
         .flatten()
         .chain(overruns)
-        // The finding and its hint would be much the same for every Backup.
+        // Report only the first Backup without pods, because the finding and its hint would be much
+        // the same for the others.
         .chain(deleted_pods.take(1))
         .collect()
 }

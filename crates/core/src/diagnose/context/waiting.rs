@@ -74,7 +74,8 @@ pub(super) fn check_waiting(observed: &Observed) -> Option<Finding> {
     Some(Finding::warn(ids::BACKUP_WAITING, message))
 }
 
-/// Returns the remedy for a blocked backup, if that says more than `cause`.
+/// Returns the remedy for a blocked backup, if the blocker is more informative than `cause`. That
+/// is so if the cause is unknown, or if a running restore explains a database error.
 pub(crate) fn advice_for_waiting(observed: &Observed, cause: Cause) -> Option<(Remedy, String)> {
     let blocker = match (cause, observed.running_restore.as_deref()) {
         // A restore stops the database on purpose.
@@ -143,7 +144,9 @@ pub(super) fn check_deadline(observed: &Observed, backup: &BackupObject) -> Opti
     Some(Finding::warn(ids::DEADLINE_EXCEEDED, message))
 }
 
-/// Reports the Backups whose deletion waits for a finalizer, except those in `explained`.
+/// Reports the Backups whose deletion waits for a finalizer. The Backups named in `explained`
+/// already have a known cause, so they are reported only if enough deletions hang to block all
+/// others.
 pub(super) fn check_deletions(observed: &Observed, explained: &[&str]) -> Option<Finding> {
     let is_overdue = |time: Timestamp| observed.read_at.duration_since(time) > DELETION_GRACE;
     let hanging: Vec<&BackupObject> = (observed.backups.iter())

@@ -9,10 +9,12 @@ use crate::diagnose::classify::status;
 use crate::model::job::Job;
 use crate::model::observed::backup_job_name;
 
-/// A younger Backup without a state may be about to start.
+/// An unfinished Backup is ignored up to this age, because it may be about to start or finish.
 const START_SECONDS: u64 = 5 * 60;
 
-/// Returns one status for each cluster: its latest failure that no success has followed.
+/// Returns one status for each cluster, with the index of its line. Among the Backups that no
+/// success has followed, it describes the newest failed one, or else the oldest unfinished one. If
+/// there is none, it describes the last success.
 pub(super) fn read(rows: &[Row<'_>]) -> Vec<(usize, ObjectStatus)> {
     let mut by_cluster: BTreeMap<_, Vec<&Row<'_>>> = BTreeMap::new();
     for row in rows {
@@ -73,7 +75,8 @@ fn read_cluster(mut rows: Vec<&Row<'_>>) -> Option<(usize, ObjectStatus)> {
     Some((row.index, status))
 }
 
-/// Returns the rows that no success on the same storage follows. Both lists start with the newest.
+/// Returns the failed and long-unfinished Backups that no success on the same storage follows. Both
+/// `rows` and the result start with the newest Backup.
 fn without_superseded<'a, 'b>(rows: &[&'a Row<'b>]) -> Vec<&'a Row<'b>> {
     let mut working_storages = BTreeSet::new();
     let mut open = Vec::new();

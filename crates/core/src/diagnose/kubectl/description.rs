@@ -59,10 +59,12 @@ fn read_object(fields: &Fields<'_>, lines: &[&str]) -> Option<Vec<(usize, Object
     let (state_index, state) = fields.get("state").copied().unwrap_or((name_index, ""));
     let text = lines[state_index].trim().to_owned();
 
-    // A manifest has no state either, but it does not show that the object waits.
+    // A missing state means that the object waits only in the output of `kubectl describe`, which
+    // starts with `Name:`. YAML without a state may be a manifest that was never applied.
     let has_status = !state.is_empty() || lines[name_index].starts_with("Name:");
     let status = match value("kind") {
-        // Like a Backup without a state, this one has no Job.
+        // A Backup that missed its starting deadline has no Job whose log could be read. So treat
+        // it like a Backup without a state.
         Some(BACKUP_KIND)
             if value("error").is_some_and(|error| error.contains("starting deadline")) =>
         {
@@ -78,7 +80,8 @@ fn read_object(fields: &Fields<'_>, lines: &[&str]) -> Option<Vec<(usize, Object
         _ => None,
     };
 
-    // The name tells the lines below it which job they are about.
+    // Record the line with the name as a job marker, so that the messages and events below it are
+    // attributed to the same job.
     let start = ObjectStatus {
         signature: &status::JOB_MARKER,
         job: status

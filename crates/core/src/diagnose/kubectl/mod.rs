@@ -1,7 +1,7 @@
 //! Reads the output of `kubectl get` and `kubectl describe`.
 //!
 //! Such text shows which object has failed, but rarely why. So a failed object becomes one line of
-//! evidence, which knows the command that shows more.
+//! evidence, together with the `kubectl` command that shows more about it.
 
 mod backups;
 mod description;
@@ -52,7 +52,8 @@ pub(super) fn read(text: &str) -> BTreeMap<usize, Reading> {
     readings
 }
 
-/// A diagnosis follows one object, so its summary has to say if others also need attention.
+/// If several objects have failed or are unfinished, says so in the summary of each. A diagnosis
+/// reports only one object, so the user would otherwise miss the others.
 fn mention_other_failures(readings: &mut BTreeMap<usize, Reading>) {
     let failures: Vec<&mut StatusDetail> = readings
         .values_mut()

@@ -11,7 +11,8 @@ use crate::model::job::Job;
 
 /// Returns the failing pods of the operator, its jobs, the database and the storage.
 pub(super) fn read(rows: &[Row<'_>]) -> Vec<(usize, ObjectStatus)> {
-    // The age of the newest completed pod of each series.
+    // The age of the newest completed pod of each Job or schedule. A failed pod that is at least as
+    // old counts as successfully retried.
     let mut completed = BTreeMap::new();
     for row in rows.iter().filter(|row| row.status() == "Completed") {
         let age = completed.entry(series(row)).or_insert(u64::MAX);
@@ -35,7 +36,8 @@ pub(super) fn read(rows: &[Row<'_>]) -> Vec<(usize, ObjectStatus)> {
 /// Returns the part of a name that the pods of one Job share, or those of one schedule.
 fn series<'a>(row: &Row<'a>) -> (Option<&'a str>, &'a str) {
     let end = if row.name.starts_with("xb-cron-") {
-        // The time of the run follows the cluster and the storage.
+        // The name continues with the cluster, the storage and the time of the run. Cut it off
+        // before the time, which starts with the year.
         row.name.find("-20")
     } else {
         row.name.rfind('-')

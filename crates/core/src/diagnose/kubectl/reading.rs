@@ -11,7 +11,8 @@ pub(in crate::diagnose) enum Reading {
     Status(ObjectStatus),
 }
 
-/// An object that has failed or is stuck.
+/// The state of an object, as a line of evidence. The object has usually failed or is stuck, but
+/// `signature` can also stand for a success or a job marker.
 pub(in crate::diagnose) struct ObjectStatus {
     pub(in crate::diagnose) signature: &'static Signature,
     pub(in crate::diagnose) job: Option<Job>,

@@ -31,6 +31,7 @@ pub(super) fn read(rows: &[Row<'_>]) -> Vec<(usize, ObjectStatus)> {
     newest.into_values().map(read_row).collect()
 }
 
+/// Returns the signature for a Restore in `state`, and the command that shows more about it.
 /// `comments` is `status.comments`, or `None` if the text does not show that field.
 pub(in crate::diagnose) fn restore_status(
     namespace: Option<&str>,

@@ -89,8 +89,8 @@ impl Observed {
 
     /// Returns the log context for a pod of the binlog collector.
     ///
-    /// A stuck pod is dated now, so that its errors stay current: a later successful backup may
-    /// have used another bucket.
+    /// A stuck pod gets the time at which the objects were read, so that its errors never count as
+    /// outdated. A backup that has succeeded since they began may have used another bucket.
     pub(super) fn collector_context(&self, pod: &PodState) -> LogContext {
         let last_exit = pod
             .containers
@@ -133,8 +133,8 @@ impl Observed {
         }
 
         if backup.state == BackupState::Succeeded {
-            // The logs of a successful Backup count as outdated. Attach this one to the storage
-            // only, so it stays current.
+            // A log that belongs to a successful Backup counts as outdated. Attach this log only to
+            // the storage, so that the success remains evidence.
             context.backup = None;
             lines.push(StatusLine::Known(
                 "backup-succeeded",

@@ -151,7 +151,9 @@ impl ClusterSnapshot {
     pub fn to_shareable(&self) -> Self {
         let mut snapshot = self.clone();
         for object in snapshot.objects_mut() {
-            // A diagnosis compares the endpoints with the logs, so both get the same spelling.
+            // Redact each `endpointUrl` like a log line, and put the result back after
+            // `hide_in_object`. A diagnosis compares the endpoints with the logs, so both must be
+            // redacted in the same way.
             let mut urls = Vec::new();
             visit_endpoints(object, |url| urls.push(redact_quoted(url)));
             hide_in_object(object);
@@ -386,7 +388,8 @@ fn find_failed_restore(
         .collect();
     RestoreObject::find_interrupted(&restores, cluster, backups)?;
 
-    // A later attempt may have failed its validation, which is then the failure to explain.
+    // Return the newest Restore instead of the interrupted one. A later attempt may have failed its
+    // validation, and that is then the failure to explain.
     snapshot
         .restores
         .iter()

@@ -128,7 +128,7 @@ pub(super) fn without_stack_trace(line: &str) -> &str {
     let starts = STACK_TRACE_FIELDS
         .iter()
         .filter_map(|field| line.find(field));
-    // In some formats, the stack trace comes before the error.
+    // In some formats, the stack trace comes before the error. Keep the whole line then.
     starts
         .min()
         .filter(|start| !line[*start..].contains("\"error\":"))

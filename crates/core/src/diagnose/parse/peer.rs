@@ -58,8 +58,9 @@ pub enum Peer {
 }
 
 impl Peer {
-    /// A client's own format is the strongest evidence, then the failed step, then an address. `text`
-    /// is `line` in lower case and without names.
+    /// Identifies the system that the failing call in `line` went to. The client's error format is
+    /// the strongest evidence, then the failed step, then an address. `text` is `line` in lower
+    /// case and without user-chosen names.
     pub(super) fn identify(
         line: &str,
         text: &str,

@@ -133,7 +133,8 @@ fn find_unlabelled_message(
     client: Option<Client>,
     step: FailedStep,
 ) -> Option<usize> {
-    // These clients label every message, so any other sentence is their own.
+    // xbcloud and the AWS CLI label every message from the server. So an unlabelled sentence comes
+    // from the client itself.
     if matches!(client, Some(Client::Xbcloud | Client::AwsCli)) {
         return None;
     }
@@ -143,7 +144,8 @@ fn find_unlabelled_message(
         (!LOCAL_ERROR.is_match(&lowercase[start..])).then_some(start)
     };
     let start = after_minio_go_step().or(step.sentence_start)?;
-    // Go names the URL of a request only if no response came.
+    // Go quotes the URL of a request only if no response came, so such a line has no message from
+    // the server.
     let quotes_request = |text: &str| text.contains("\"http://") || text.contains("\"https://");
     (!quotes_request(&lowercase[step.name_end..])).then_some(start)
 }

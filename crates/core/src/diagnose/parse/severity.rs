@@ -10,7 +10,8 @@ use crate::diagnose::text::line_text::regex;
 pub(in crate::diagnose) const ERROR_MARKERS: &str = "erro|fata|panic|failed|failure|exception|unable to|cannot |can't |could not|\
      couldn't|denied|refused|timed out|command not found|segmentation fault|no such file";
 
-/// garbd logs the output of the backup script at its own level.
+/// garbd logs the output of the backup script after this prefix, with a log level of its own. So
+/// only the text after the prefix decides the severity.
 const SCRIPT_PREFIX: &str = "[SST script]";
 
 /// The log levels of zap, logrus, logfmt, MySQL, Galera, mc and the backup scripts.
@@ -40,7 +41,7 @@ pub(in crate::diagnose) enum Severity {
     Routine,
 }
 
-/// `lowercase` is the same line in lower case.
+/// Returns the severity of `line`. `lowercase` is the same line in lower case.
 pub(super) fn rate(line: &str, lowercase: &str) -> Severity {
     // The operator logs some errors at level `INFO`.
     if ERROR_FIELD.is_match(line) {

@@ -94,7 +94,8 @@ impl FailedStep {
         let first_name_end = step_names()
             .filter_map(|(_, name)| Some(lowercase.find(name)? + name.len()))
             .min()?;
-        // A sentence may mention other operations, so it ends the chain.
+        // Search for the last step only up to the first capitalized sentence. That sentence is the
+        // reason for the failure, and may mention other operations.
         let sentence_start = SENTENCE_START
             .find_iter(&line[first_name_end..])
             .map(|found| first_name_end + found.end() - 1)

@@ -162,7 +162,8 @@ impl Decision {
 
     pub(super) fn new(advice: Advice, cause: Cause) -> Self {
         let has_value = |repair: &&SuggestedSetting| repair.value.is_some();
-        // A check may find the value that a repair lacks.
+        // Prefer a repair whose value is known. A repair without a value comes after a check,
+        // because the check may find that value.
         let next_step = (advice.repair.as_ref().filter(has_value).cloned())
             .map(NextStep::Repair)
             .or(advice.check.map(NextStep::Collect))
@@ -305,12 +306,13 @@ fn is_unknown_status_error(suspect: &Suspect, evidence: &Evidence) -> bool {
         })
 }
 
-/// No backups are on a new target, so neither a failover nor a repair applies to it.
+/// Decides the next step after the test of a possible target. No backups go there yet, so neither a
+/// failover nor `--action repair` applies to it.
 fn decide_for_target(diagnosis: &Diagnosis) -> Decision {
     let leading = &diagnosis.leading_suspect;
     let mut advice = advice_for_weak_evidence(diagnosis).unwrap_or_else(|| leading.advice.clone());
     if advice.remedy == Remedy::Failover && leading.cause == Cause::ServerError {
-        // This advice says what to check on the server.
+        // Keep the text, which says what to check on the server, and change only the remedy.
         advice.remedy = Remedy::FixWiring;
     } else if advice.remedy == Remedy::Failover {
         advice = Advice::new(Remedy::FixWiring, UNUSABLE_TARGET);
@@ -331,8 +333,9 @@ fn decide_for_target(diagnosis: &Diagnosis) -> Decision {
 fn advice_for_mistake(diagnosis: &Diagnosis, record: &WorkedBefore) -> Option<Advice> {
     let leading = &diagnosis.leading_suspect;
     let has_probe_succeeded = has_probe_succeeded(diagnosis);
-    // If the server accepts the current settings from here, it does so for the pods too. Only the
-    // way to the server can differ.
+    // If the probe has succeeded with the current settings, the server accepts them from the pods
+    // too. Only the network path can differ, so only a connection failure can still come from a
+    // wrong setting.
     if has_probe_succeeded && !leading.cause.is_connection_failure() {
         return None;
     }
@@ -458,7 +461,9 @@ fn advice_for_stuck_backup(observed: &Observed) -> Option<String> {
     ))
 }
 
-/// Holds back a failover that nothing supports, and points to a mistake that no repair can undo.
+/// Adjusts `decision` to whether the storage ever worked with its current settings. If that is
+/// unknown, the advice to fail over gets a condition. If a mistake is likely but `--action repair`
+/// cannot undo it, the next step is to review the commit or the network policies.
 fn apply_track_record(
     decision: &mut Decision,
     record: &WorkedBefore,
@@ -487,8 +492,9 @@ fn apply_track_record(
                 (IF_OUTAGE, NextStep::Collect(Check::Cluster))
             };
             decision.condition = Some(condition);
-            // Programs follow the next command, so it stays the plan unless there is nothing to plan
-            // for, or a recent commit may be at fault.
+            // Programs run the suggested next command, so it normally stays the plan of the
+            // failover. Suggest the check instead if the user has named no target, and either the
+            // storage is not identified or a recent commit may be at fault.
             let is_identified = observed.is_some() || !storage.declared.is_empty();
             if !intent.has_target && (!is_identified || record.commit.is_some()) {
                 decision.next_step = check;

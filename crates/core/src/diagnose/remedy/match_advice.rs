@@ -24,7 +24,8 @@ pub(crate) fn advise(
 ) -> Advice {
     let cause = classified.meaning.cause;
     let is_probed = all_matches.iter().any(|other| is_probe(&other.log.name));
-    // If several hosts fail, the address of one does not explain it.
+    // Derive advice from the address only if all errors name the same host. A mistake in one
+    // address would not explain the failures of the others.
     let mut hosts = all_matches
         .iter()
         .filter_map(|other| other.matched.subject.host());
@@ -75,7 +76,8 @@ fn specific_advice(classified: &ClassifiedMatch<'_>) -> Option<Advice> {
                  works, check the network and the timeouts of any proxy",
             )
         }),
-        // The earlier uploads already show what a check would.
+        // `ConnectionLost` means that the storage accepted earlier parts of this upload. So drop
+        // the signature's advice if it only asks for a check.
         (Cause::ConnectionLost, _) => from_signature.filter(|advice| advice.check.is_none()),
         _ if signature_advice_applies && from_signature.is_some() => from_signature,
         (Cause::DatabaseSide | Cause::ClusterWiring, Relevance::Service(service)) => Some(Advice {

@@ -96,7 +96,8 @@ pub fn group_recoveries(
     }
     groups.sort_by_key(|group| Reverse(group.clusters.len()));
 
-    // Each cluster is reported once, with the largest group on its endpoint.
+    // List the clusters that no command recovers. Each is listed only once, in the largest group on
+    // its endpoint.
     let recovered: BTreeSet<&String> = needs.iter().map(|need| &need.cluster).collect();
     let mut seen_endpoints = BTreeSet::new();
     for group in &mut groups {

@@ -88,7 +88,8 @@ pub(super) fn fit_to_cluster(advice: &mut Advice, storage: &FailingStorage<'_>) 
         }
     }
 
-    // A value with a masked password would not work when typed, and a repair commits its value.
+    // Suggest no value that is masked or secret. A masked password would not work when typed, and a
+    // repair would commit a secret value to Git.
     repair
         .value
         .take_if(|value| value.contains(REDACTED) || Resolved::new(value).is_secret());

@@ -53,7 +53,7 @@ static RECONCILED_RESTORE: LazyLock<Regex> =
 pub(super) fn decide_for_restore(suspect: &Suspect) -> Decision {
     let mut advice = adapt_advice(suspect);
     let next_step = match advice.check {
-        // A restore only reads.
+        // A restore only reads, so a probe with the key replaces a write probe.
         Some(Check::ProbeWithKey | Check::WriteProbe) => NextStep::Collect(Check::ProbeWithKey),
         _ if advice.remedy == Remedy::LookFurther => NextStep::Inspect(inspect_job(suspect)),
         _ => NextStep::PreviewRestore,

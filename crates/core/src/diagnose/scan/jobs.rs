@@ -14,7 +14,8 @@ impl Log {
             .collect();
         for (matched, job) in self.sightings.iter_mut().zip(jobs) {
             matched.job = job;
-            // The recoverer writes its errors in the format of the collector.
+            // The recoverer, which replays binlogs, writes its errors in the format of the
+            // collector. Correct the lines that were attributed to the collector for that reason.
             matched.is_from_collector &= job != Some(Job::PointInTimeRecovery);
         }
     }
@@ -61,7 +62,8 @@ impl Log {
     }
 }
 
-/// Of the operator's scripts, only that of a backup uploads.
+/// Returns whether the lines report a failed upload by a client that the operator's scripts run.
+/// That identifies a backup, because no other script uploads.
 fn is_upload_of_script(matched: &MatchedLines) -> bool {
     let fields = &matched.latest_line.fields;
     fields.step == Some(Step::Upload)

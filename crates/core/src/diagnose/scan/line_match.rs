@@ -112,7 +112,8 @@ impl CacheKey {
         for token in line.split_inclusive(|byte| !is_id_byte(byte)) {
             let digit_count = token.iter().filter(|byte| byte.is_ascii_digit()).count();
             match token.last() {
-                // Before a dot or a slash, the token may be part of the name of a host or a pod.
+                // Replace an id with `0`. Keep it before a dot or a slash, because it may then be
+                // part of the name of a host or a pod.
                 Some(end) if digit_count >= MIN_ID_LENGTH && !b"./".contains(end) => {
                     key.extend([b'0', *end]);
                 }

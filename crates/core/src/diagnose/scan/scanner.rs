@@ -131,7 +131,7 @@ impl Scanner {
             match readings.remove(&index) {
                 None => others.extend_from_slice(line),
                 Some(reading) => {
-                    // An empty line keeps the numbers of the others.
+                    // Leave an empty line in its place, so that the other lines keep their numbers.
                     others.extend(line.last().filter(|byte| **byte == b'\n'));
                     if let Reading::Status(status) = reading {
                         self.record_status(status, index as u64 + 1);
@@ -227,7 +227,8 @@ impl Scanner {
 
             let (start, end) = line_bounds(block, trigger.offset);
             search_start = (end + 1).min(block.len());
-            // The name of a pod before an upload message may contain a trigger too.
+            // Search the rest of the line for an upload message too, because the trigger may be
+            // only a part of the pod's name at the start of the line.
             if let Some(kind) = trigger
                 .upload
                 .or_else(|| find_upload(&block[trigger.offset..end]))

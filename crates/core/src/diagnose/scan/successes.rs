@@ -7,7 +7,8 @@ use crate::diagnose::evidence::{Log, MatchedLines};
 use crate::diagnose::parse::Client;
 
 impl Log {
-    /// The positions of the lines have to be in chronological order.
+    /// Removes the false reports of success. Call `order_by_time` first, because the positions of
+    /// the lines have to be in chronological order.
     pub(super) fn drop_false_successes(&mut self) {
         let is_false: Vec<bool> = self
             .sightings
@@ -35,6 +36,8 @@ impl Log {
             return true;
         }
 
+        // A success is also false if the pod's last upload never completed, or if the pod logged a
+        // failure before the success and no chunk was uploaded after that failure.
         let is_unfinished = self.last_chunk_line.as_ref().is_some_and(|line| {
             line.writer_pod == success.writer_pod
                 && line.number < success.last_position

@@ -38,7 +38,7 @@ static KNOWN_TRIGGERS: LazyLock<AhoCorasick> = LazyLock::new(|| {
 });
 static UPLOADS: LazyLock<AhoCorasick> =
     LazyLock::new(|| trigger_automaton(std::iter::empty(), AhoCorasickKind::DFA));
-/// An NFA builds faster, which suits the few lines that these search.
+/// This automaton and the next two search only a few lines, so they are NFAs, which build faster.
 static SPECIFIC_PHRASES: LazyLock<AhoCorasick> =
     LazyLock::new(|| automaton(specific_phrases(), AhoCorasickKind::ContiguousNFA));
 static JOB_PHRASES: LazyLock<AhoCorasick> =

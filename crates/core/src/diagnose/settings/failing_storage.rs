@@ -47,7 +47,9 @@ impl<'a> FailingStorage<'a> {
         let rules = (operator_version.or(cr_version))
             .and_then(|_| VersionRules::new(operator_version, cr_version).ok());
 
-        // Git's history explains the live settings only if it ends in them.
+        // Keep only the entries whose settings in Git match the live ones, as far as they can
+        // explain the cause. The history of any other entry does not show how the live settings
+        // came about.
         if let Some(live) = &live_settings {
             let cause = diagnosis.leading_suspect.cause;
             declared.retain(|entry| live.changes_since(&entry.settings, cause).is_empty());

@@ -15,7 +15,8 @@ use crate::model::observed::BackupObject;
 use crate::model::setting::{Setting, SuggestedSetting};
 use crate::redact::{Resolved, serialize_resolved};
 
-/// The bucket is no [`Setting`], because a repair cannot change it.
+/// The field name of the bucket. The bucket is not a [`Setting`], because a repair cannot change
+/// it.
 const BUCKET_FIELD: &str = "s3.bucket";
 
 /// The settings that decide whether a client can use a storage.

@@ -88,7 +88,8 @@ pub fn needs_git_history(diagnosis: &Diagnosis, evidence: &Evidence) -> bool {
         .is_some_and(|record| record.answer != TrackRecord::Worked)
 }
 
-/// Returns `None` if no setting of the storage can explain the cause.
+/// Determines whether the storage ever worked with its current settings. Returns `None` if no
+/// setting of the storage can explain the cause.
 pub(crate) fn find_track_record(
     diagnosis: &Diagnosis,
     evidence: &Evidence,
@@ -160,7 +161,8 @@ fn unknown_reason(evidence: &Evidence, storage: &FailingStorage<'_>) -> &'static
     }
 }
 
-/// The Backups of the live cluster, seen from the failing storage.
+/// The Backups of the live cluster, for comparing their recorded settings with the current settings
+/// of the failing storage.
 struct StorageBackups<'a> {
     observed: &'a Observed,
     name: &'a str,

@@ -43,7 +43,8 @@ pub(super) fn find_doubt(
         .or_else(|| doubt_from_signature(log, matched, cause))
 }
 
-/// Only a second client with the same key tells a wrong key from a changed request.
+/// Doubts a wrong secret key that only a log shows. A proxy that changes requests causes the same
+/// error, and only a second client with the same key, such as a probe, tells the two apart.
 fn doubt_from_signature(log: &Log, matched: &MatchedLines, cause: Cause) -> Option<Doubt> {
     let was_sent = matched.signature.id != SECRET_NEWLINE_SIGNATURE;
     (cause == Cause::SecretKeyWrong && was_sent && !is_probe(&log.name)).then(|| Doubt {
@@ -52,7 +53,8 @@ fn doubt_from_signature(log: &Log, matched: &MatchedLines, cause: Cause) -> Opti
     })
 }
 
-/// The wrong server knows neither the key nor the bucket.
+/// Doubts an unknown key or a missing bucket if the request may have gone to the wrong server,
+/// which would know neither of them.
 fn doubt_from_host(
     log: &Log,
     matched: &MatchedLines,
@@ -97,7 +99,8 @@ fn doubt_from_host(
     })
 }
 
-/// Servers and clients also report `AccessDenied` for refusals that no policy causes.
+/// Doubts that a policy has caused an `AccessDenied`. Servers and clients also report that code for
+/// other refusals.
 fn doubt_from_message(matched: &MatchedLines) -> Option<Doubt> {
     let line = ParsedLine::parse(&matched.latest_line.text);
     let blames_policy = matches!(
@@ -146,7 +149,9 @@ fn has_own_reason(message: &str) -> bool {
     words.count() >= MIN_REASON_WORDS
 }
 
-/// A wrong setting fails every request. An outage, a full disk or an expiry can start at any time.
+/// Doubts a cause that would fail every request, such as a wrong key, if an upload has just
+/// succeeded. An outage, a full disk or an expiry can start at any time, so those causes are not
+/// doubted.
 fn doubt_from_upload(log: &Log, matched: &MatchedLines, cause: Cause) -> Option<Doubt> {
     let fails_every_upload = match cause {
         Cause::AccessKeyUnknown
@@ -176,7 +181,9 @@ fn doubt_from_upload(log: &Log, matched: &MatchedLines, cause: Cause) -> Option<
     })
 }
 
-/// Uploads run in parallel, so the last one can also be logged after the error.
+/// Returns whether the same pod uploaded something at most `RECENT_UPLOAD` before the error.
+/// Uploads run in parallel, so an upload that is logged after the error counts too. Without
+/// timestamps, an earlier upload of the same run counts.
 fn has_recent_upload(log: &Log, matched: &MatchedLines) -> bool {
     let upload = if matched.is_from_collector {
         &log.last_binlog_line

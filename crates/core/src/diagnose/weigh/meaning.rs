@@ -71,7 +71,8 @@ pub(super) fn interpret(
         _ if matched.signature.id == SCHEDULE_SIGNATURE && !is_repeated_for_one_name(matched) => {
             return None;
         }
-        // The other requests show the cause, and the upload adds nothing to it.
+        // Ignore the rejected signature of an upload if other requests were rejected too. Those
+        // already show the cause, which is a wrong secret key.
         _ if matched.signature.id == UPLOAD_SIGNATURE && has_rejected_read(log) => return None,
         LineMeaning::Cause(cause, confidence) => adjust_for_log(log, matched, cause, confidence),
         // xbcloud tries `bucket.host` first. It is only a DNS failure if path-style access fails
@@ -186,7 +187,8 @@ fn adjust_for_log(
         Cause::EndpointUnreachable | Cause::DnsFailure if has_unknown_aws_region(matched) => {
             (Cause::RegionMismatch, Confidence::Likely)
         }
-        // A probe writes to no volume, so the full disk is the server's, as in its own log.
+        // Neither a probe nor MinIO writes to a buffer volume. So a full disk in their logs is the
+        // storage's disk.
         Cause::BufferFull if is_probe(&log.name) || is_from_server(log, matched) => {
             (Cause::StorageFull, confidence.min(Confidence::Likely))
         }
@@ -270,7 +272,7 @@ fn is_endpoint_unresolvable(log: &Log, dns_errors: &MatchedLines) -> bool {
 /// Returns whether the storage accepted parts of an upload before the connection broke, which shows
 /// that it is up.
 fn accepted_earlier_parts(log: &Log, matched: &MatchedLines) -> bool {
-    // The bucket check starts a new run.
+    // The bucket check is the first request of a new run, so no earlier upload belongs to that run.
     if matched.latest_line.fields.step == Some(Step::CheckBucket) {
         return false;
     }
@@ -323,6 +325,8 @@ pub(crate) fn resolution(log: &Log, matched: &MatchedLines, cause: Cause) -> Res
             .iter()
             .filter(move |other| other.signature.meaning == meaning)
     };
+    // A later line of the same pod can end the fault, if the fault's signature lists it in
+    // `ended_by`. The rows of `kubectl get events` need not be in order, so compare their ages too.
     let has_ended = matches_of(LineMeaning::Progress).any(|other| {
         matched.signature.ended_by.contains(&other.signature.id)
             && other.writer_pod == matched.writer_pod

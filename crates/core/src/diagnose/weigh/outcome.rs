@@ -104,7 +104,8 @@ pub(super) fn healthy_or_unknown(
     suspect
 }
 
-/// Returns whether pasted text has only the script's word for its success.
+/// Returns whether a user-supplied log shows no uploaded chunk. Its success then rests only on the
+/// message of the backup script.
 fn lacks_upload(log: &Log) -> bool {
     is_user_supplied(log) && log.last_chunk_upload.is_none()
 }
@@ -117,7 +118,8 @@ fn quote_last_lines(suspect: &mut Suspect, logs: &[&Log]) {
             LogOrigin::Container => log.context.backup.is_some(),
             LogOrigin::ObjectStatus => false,
         };
-        // A table of objects has no order.
+        // Do not quote the output of `kubectl get`. Its rows are not in chronological order, so its
+        // last lines mean nothing.
         let is_table = log.sightings.iter().any(|matched| matched.status.is_some());
         is_text && !is_table && !ends_in_success(log)
     };
@@ -199,7 +201,8 @@ fn stops_during_backup(log: &Log) -> bool {
         && !log.sightings.iter().any(MatchedLines::is_relevant_error)
 }
 
-/// Returns whether a log is more than an excerpt, so that asking for it again would not help.
+/// Returns whether a log includes the start of a backup. It is then more than an excerpt, so asking
+/// the user for the whole log would not help.
 pub(super) fn has_start_of_backup(log: &Log) -> bool {
     log.sightings.iter().any(|matched| {
         matches!(
@@ -361,7 +364,8 @@ fn last_backup_step(log: &Log) -> Option<u64> {
     last_step.max(log.last_chunk_upload)
 }
 
-/// Returns the position of the last failure without a cause. A line that was not parsed may be one.
+/// Returns the position of the last failure without a cause. The end of a part that was searched
+/// only for known errors counts too, because that part may hide such a failure.
 fn last_failure(log: &Log) -> Option<u64> {
     let failures = log
         .sightings

@@ -12,8 +12,9 @@ use crate::diagnose::probe::results::is_probe;
 use crate::diagnose::scan::line_subject::{LineSubject, MINIO_DEPENDENCY, Relevance, StorageHosts};
 use crate::model::cause::{Cause, Confidence, Side};
 
-/// Ranks an error by its peer. The peer does not matter for probes, or for errors of the cluster or
-/// the database: they get the highest rank, `Relevance::Storage`.
+/// Returns whether an error concerns a storage, judging by its peer (the system that the failing
+/// call went to). The peer does not matter for probes, or for errors of the cluster or the
+/// database: they get `Relevance::Storage`, which ranks highest.
 pub(super) fn relevance(log: &Log, matched: &MatchedLines, hosts: &StorageHosts) -> Relevance {
     let Some(cause) = storage_cause(log, matched) else {
         return Relevance::Storage;
@@ -33,8 +34,9 @@ pub(super) fn relevance(log: &Log, matched: &MatchedLines, hosts: &StorageHosts)
     }
 }
 
-/// A failed connection to a host is a certain outage only if that host is the storage. A storage
-/// client may have been sent to a wrong one.
+/// Returns the highest confidence that the error's peer allows. A failed connection is a certain
+/// outage only if the host is known to be the storage, because even a storage client may have been
+/// given a wrong host.
 pub(super) fn max_confidence_in_peer(
     log: &Log,
     matched: &MatchedLines,
@@ -63,7 +65,8 @@ pub(super) fn conclude_peer(matched: &MatchedLines, meaning: Meaning) -> Peer {
     }
 }
 
-/// Returns the fault of the storage that the lines of a pod would show.
+/// Returns the cause that the lines would show if their peer is the storage. Returns `None` for a
+/// probe, and for a cause outside the storage.
 fn storage_cause(log: &Log, matched: &MatchedLines) -> Option<Cause> {
     match matched.signature.meaning {
         _ if is_probe(&log.name) => None,
@@ -79,6 +82,9 @@ fn is_generic(matched: &MatchedLines, cause: Cause) -> bool {
     cause.is_connection_failure() || (fields.status.is_some() && fields.code.is_none())
 }
 
+/// Returns whether the line, or another line of the same pod, shows that the failing call went to a
+/// storage. An error without a host also passes if its cause leads to no recovery, because a wrong
+/// guess is then harmless.
 fn shows_storage(log: &Log, matched: &MatchedLines, hosts: &StorageHosts, cause: Cause) -> bool {
     if matched.peer == Peer::Storage
         || hosts.identifies(&matched.subject)

@@ -18,7 +18,8 @@ pub(super) fn quote_error(line: &str) -> String {
     }
 
     let error = without_stack_trace(line);
-    // The fields before the operator's error have ids, which can look like a status.
+    // Search only from the operator's `error` field on. The fields before it contain ids, which can
+    // look like an HTTP status.
     let field_start = error.rfind("\"error\":").unwrap_or_default();
     let reason_end = find_last_known_phrase(&error[field_start..])
         .map_or(error.len(), |end| field_start + end + BYTES_AFTER_PHRASE);

@@ -159,7 +159,8 @@ impl<'a> MatchesByCause<'a> {
             (first.confidence, second.confidence) = (Confidence::Likely, Confidence::Likely);
         }
 
-        // A doubt supports no other suspect, so it does not change the order.
+        // Apply doubts only after sorting. A doubt lowers the confidence of one suspect but is no
+        // evidence for another, so it must not change the order.
         for suspect in suspects
             .iter_mut()
             .filter(|suspect| suspect.doubt.is_some())
@@ -370,7 +371,8 @@ fn build_suspect(cause: Cause, confidence: Confidence, matches: &[ClassifiedMatc
     let mut jobs = strongest_first
         .iter()
         .filter_map(|classified| classified.matched.job);
-    // If a storage also fails backups or binlogs, protecting those comes first.
+    // If the storage fails several jobs, report the backup or the binlog collector, because
+    // protecting those comes first.
     let writer = jobs
         .clone()
         .find(|job| cause.side() == Side::Storage && matches!(job, Job::Backup | Job::Collector));

@@ -1,5 +1,6 @@
-//! Recognizes `MinIO`'s own log. There, a full disk is the storage's, and a failed connection goes
-//! from the storage to another server.
+//! Recognizes lines from `MinIO`'s own log, where errors mean something other than in a client's
+//! log. A full disk is the storage's disk, not a buffer. A failed connection means that `MinIO`
+//! cannot reach another server, not that `MinIO` is unreachable.
 
 use crate::diagnose::classify::signature::LineMeaning;
 use crate::diagnose::evidence::{Log, LogOrigin, MatchedLines};
@@ -10,7 +11,8 @@ const SERVER_PHRASES: &str = ".minio.sys|MINIO_ARGS|(cmd.|(*fmt.wrapError)|(*err
 
 pub(super) fn is_from_server(log: &Log, matched: &MatchedLines) -> bool {
     let line = &matched.latest_line;
-    // A client may quote the server's error.
+    // Only a log that the user supplies can be MinIO's. A line from a known client is not, even if
+    // it quotes MinIO's error.
     if log.context.source != LogOrigin::Supplied || line.fields.client.is_some() {
         return false;
     }

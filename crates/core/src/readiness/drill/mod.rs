@@ -16,7 +16,8 @@ use crate::model::live::{ErrorReason, ReadResult, RequestError};
 use crate::model::observed::Meta;
 use crate::suggestion::{Arguments, Flag, Hint, SuggestedCommand};
 
-/// [`CheckKind`] is released, so drills cannot have their own.
+/// Drills report under the check `backup`. [`CheckKind`] is part of the released API, so it cannot
+/// gain a variant for them.
 const CHECK: CheckKind = CheckKind::Backup;
 
 /// The state of a cluster's drills.
@@ -186,7 +187,9 @@ impl SiteDrills<'_> {
         assessment
     }
 
-    /// A due drill may have to wait until every other cluster has used up its time limits.
+    /// Returns whether a drill should have ended after `since`. The limit is the interval plus the
+    /// time limits of every cluster on the site, because a due drill may have to wait for all the
+    /// others.
     fn is_overdue(&self, since: Timestamp) -> bool {
         let turns = i32::try_from(self.queue_length).unwrap_or(i32::MAX).max(1);
         let queue = (self.settings.timeout() + CLEANUP_LIMIT) * turns;

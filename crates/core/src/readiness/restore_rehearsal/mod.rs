@@ -24,7 +24,7 @@ use crate::version_check::Crds;
 
 const CHECK: CheckKind = CheckKind::Backup;
 
-/// The check `binlogs` reports the same faults.
+/// The findings that the rehearsal drops, because the check `binlogs` reports the same faults.
 const BINLOG_FINDINGS: [&str; 2] = [ids::BINLOGS_UNUSABLE, ids::RESTORE_TARGET_MISSED];
 
 /// A Restore, and the live objects that it refers to.
@@ -96,7 +96,8 @@ impl RestoreRehearsal {
                 "the rehearsal of the Restore did not show {}",
                 error.message
             );
-            // The generated roles cover neither other teams' namespaces nor encryption keys.
+            // A forbidden read is expected and counts only as not checked, because the generated
+            // roles cover neither other teams' namespaces nor encryption keys.
             let result = match error.reason {
                 ErrorReason::Forbidden | ErrorReason::NotModelled => CHECK.not_checked(message),
                 _ => CHECK.cannot_tell(message),

@@ -166,7 +166,8 @@ fn find_secret_ranges(line: &str) -> Vec<Range<usize>> {
 /// Returns whether a value is already redacted. Only closing punctuation may follow the placeholder,
 /// because a generated password can start with the same characters.
 fn is_placeholder(value: &str) -> bool {
-    // In JSON, the next field follows without a space. Generated passwords have no quotes.
+    // Ignore the text from the first quote on, because in JSON the next field follows without a
+    // space. Generated passwords contain no quotes.
     let before_quote = value.split(['"', '\'', '\\']).next().unwrap_or_default();
     before_quote.trim_end_matches([',', ';', ':', '.', ')', ']', '}']) == REDACTED
 }

@@ -50,7 +50,10 @@ fn quoted_end(bytes: &[u8], from: usize, quote: u8, escapes: usize) -> usize {
 
         // With fewer backslashes than the opening quote, this one closes an enclosing string.
         let closes_outer_string = backslashes < escapes;
-        // Literal backslashes at the end of the value come before those of the closing quote.
+        // Literal backslashes at the end of the value come before those of the closing quote. With
+        // `escapes` = 0, a literal backslash is written as 2, so the quote closes after 0, 2, 4…
+        // backslashes. With `escapes` = 1, it is written as 4, so the quote closes after 1, 5, 9…
+        // backslashes.
         let literal_backslash_width = 2 * (escapes + 1);
         let closes_value = backslashes % literal_backslash_width == escapes;
         if byte == quote && (closes_outer_string || closes_value) {

@@ -146,8 +146,9 @@ impl SpellingsBuilder {
         }
     }
 
-    /// Takes each host and folder name outside the targets for the value of a variable, which a failover
-    /// copies into its folder on a target.
+    /// Treats each host and folder name of a storage outside the targets as a possible value of a
+    /// secret variable. A failover copies such a value into the name of its folder on a target,
+    /// where it has to be hidden too.
     fn add_possible_references(&mut self, live: &Value) {
         for storage in list_storages(live).values() {
             if self.find_target(storage).is_none() {
@@ -168,8 +169,9 @@ impl SpellingsBuilder {
             let storage = name.and_then(|rest| storages.get(rest.split('/').next()?));
 
             let template = self.choose_template(setting, storage);
-            // Only Git makes a value public. Another cluster may have it from a Secret.
-            // A cron expression is the exception, because unrelated clusters often have the same one.
+            // Do not record a shown value as public here. Only Git makes a value public, because
+            // another cluster may have the same value from a Secret. A cron expression is the
+            // exception, because unrelated clusters often have the same one.
             if template == setting.value && !setting.pointer.ends_with("/schedule") {
                 continue;
             }
@@ -214,8 +216,8 @@ impl SpellingsBuilder {
     }
 
     /// Returns the template of a folder that leeward has chosen on a target, and that Git no longer
-    /// has. Its variables are those of the failed storage. Other clusters share its first folders, so
-    /// it is never hidden as a whole.
+    /// has. Only the parts of the path that came from secret variables of the failed storage are
+    /// replaced. The path is never hidden as a whole, because other clusters share its first parts.
     fn spell_target_folder(&mut self, target: &Storage, owner: &str, folder: &str) -> String {
         let names: Vec<&str> = folder.split('/').collect();
         let (bucket, prefix) = target.bucket_and_prefix();
@@ -265,7 +267,9 @@ impl SpellingsBuilder {
         })
     }
 
-    /// Numbers the variable if a storage of the same name has another value.
+    /// Returns a variable that stands for `value`, which has none in Git. Appends a number to
+    /// `name` if that variable already stands for another value, as with two storages of the same
+    /// name.
     fn name_variable(&mut self, name: &str, value: &str) -> String {
         let mut variable = template::own_variable(name);
         let mut number = 1;

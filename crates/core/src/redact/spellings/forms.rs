@@ -93,7 +93,8 @@ impl Spellings {
                 } else if start == 0 && end == parts.len() {
                     shown_path.to_owned()
                 } else {
-                    // One variable has several folders, so it stands for no part of them.
+                    // A variable expands to several folders here, so no template matches only some
+                    // of them. Keep the public folders, and redact the rest.
                     let common = &parts[start..common_count.max(start)];
                     [common, &[REDACTED]].concat().join("/")
                 };

@@ -33,6 +33,8 @@ struct Spelling {
     endpoint: Option<String>,
     /// `None` if the form may be shown.
     template: Option<String>,
+    /// Whether the form is a single word that only `redact_quoted` uses. The lookup of a whole
+    /// setting ignores it.
     is_only_for_quotes: bool,
 }
 
@@ -57,7 +59,7 @@ impl Spellings {
     /// Adds the parts of a secret value, which quoted text can have separately or encoded.
     fn add_secret_words(&mut self, value: &str) {
         let without_scheme = value.split_once("://").map_or(value, |(_, rest)| rest);
-        // Other servers have the same port.
+        // Do not treat a port number as secret, because other servers have the same port.
         let words = without_scheme
             .split(|c: char| c.is_whitespace() || matches!(c, '/' | ':' | '@'))
             .filter(|word| word.parse::<u16>().is_err());

@@ -16,7 +16,8 @@ const MIN_DISTINCTIVE_LENGTH: usize = 8;
 /// Finds the forms in a text, regardless of their case.
 #[derive(Default)]
 pub(super) struct Finder {
-    /// Each is at least twice as large as the next, so that a new form rebuilds few of the others.
+    /// The forms in groups, each with its own automaton. Each group is at least twice as large as
+    /// the next, so adding a form rebuilds the automata of only a few forms.
     groups: Vec<(Vec<String>, AhoCorasick)>,
     new_forms: Vec<String>,
 }
@@ -102,7 +103,8 @@ impl Spellings {
     }
 }
 
-/// A URL keeps its scheme even if a variable has it, so that a saved log still names a server.
+/// Returns the text that replaces `form`. A URL keeps its scheme even if the scheme is part of a
+/// variable, so that a diagnosis of the saved log still recognizes the URL.
 fn to_replacement(form: &str, template: &str) -> String {
     let shown = template::display(template);
     match form.split_once("://") {
