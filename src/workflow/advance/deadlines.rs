@@ -1,4 +1,6 @@
-//! Acts on the deadline of each cluster: records its beginning, reminds the reviewers, and fails the run.
+//! Acts on the deadline of each cluster: the time that `alarmAfterMinutes` allows it to stay
+//! without protection. This module records on a Backup when that time began. Once the deadline has
+//! passed, it reminds the reviewers and fails the run.
 
 use std::collections::BTreeMap;
 
@@ -18,10 +20,12 @@ use crate::report::{ClusterProgress, reminder_comment};
 
 const COMMENT_KIND: &str = "reminder";
 
-/// The reviewers of a younger pull request have only just been notified.
+/// The minimum age of a proposal before its reviewers get a reminder. Until then, the notification
+/// about the pull request itself is still recent.
 const MIN_WAIT_FOR_REMINDER: SignedDuration = SignedDuration::from_mins(30);
 
-/// Returns an entry for each cluster that has missed its deadline, unless a step fails the run for it.
+/// Returns a report entry for each cluster that has missed its deadline, unless one of the
+/// cluster's tasks already fails the run.
 pub(super) fn enforce_all(
     snapshot: &Snapshot<'_>,
     deadlines: &Deadlines<'_>,
@@ -35,7 +39,8 @@ pub(super) fn enforce_all(
     let mut alarms = Vec::new();
     for own in tasks.chunk_by(|first, second| first.cluster.id == second.cluster.id) {
         let deadline = &deadlines[&own[0].cluster.id];
-        // A rescue must not depend on this record.
+        // Only warn if the start of the deadline cannot be recorded, because moving the backups
+        // must not depend on that annotation.
         if !snapshot.request.is_dry_run
             && let Err(error) = write_records(snapshot, own[0].subject, &deadline.records)
         {
@@ -66,7 +71,8 @@ fn report_alarm(
     Some(Task::new(tasks[0].subject, Step::Report(alarm)).into_report(snapshot))
 }
 
-/// A cleanup does not count, because its merge protects nothing.
+/// Returns whether the task waits for the approval of a pull request. A cleanup does not count,
+/// because merging it protects no backups.
 fn awaits_approval(task: &Task<'_>) -> bool {
     let is_cleanup =
         find_open_pull(task).is_some_and(|(proposal, _)| proposal.stage == Stage::Cleanup);
@@ -105,7 +111,8 @@ fn remind_reviewers(
     }
 }
 
-/// The jobs of all sites share the comment, so the first one writes it.
+/// Posts the reminder, unless the pull request already has one. The jobs of all sites use the same
+/// comment name, so only the first job posts it.
 fn remind_once(forge: &Forge, number: u64, clusters: &[String]) -> anyhow::Result<()> {
     let name = comment_name(COMMENT_KIND, "deadline");
     if !forge.has_comment(number, &name)? {

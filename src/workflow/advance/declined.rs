@@ -58,7 +58,9 @@ impl<'a> RejectionReader<'a> {
             return Ok(None);
         };
 
-        // The merge may have covered other clusters only, and a failback can take two pull requests.
+        // The pull request was merged, but the cluster is at another stage. Treat that as a revert
+        // only if the merge changed this cluster's incident file. The merge may have covered only
+        // other clusters, and a failback can take two pull requests.
         for open in incidents.get(&cluster.id).into_iter().flatten() {
             if open.incident.id == id
                 && open.incident.stage != stage
@@ -75,8 +77,9 @@ impl<'a> RejectionReader<'a> {
         Ok(None)
     }
 
-    /// Returns the closed proposals to leave `storage` whose branch is gone. Only the forge knows them,
-    /// by the id of their day.
+    /// Returns the closed pull requests that proposed moving backups away from `storage`, and whose
+    /// branches were deleted. Git no longer shows them. So this generates the incident ids that
+    /// each day since `since` would have had, and asks the forge for their branches.
     pub(super) fn list_closed_rescues(
         &mut self,
         storage: &str,

@@ -1,6 +1,7 @@
 //! Tests the destinations of open pull requests, as their branches define them.
 //!
-//! If the account may not `get` a new Secret, the test only warns.
+//! If the Kubernetes account may not `get` a Secret that the branch adds, the result is only a
+//! warning.
 
 use std::collections::BTreeMap;
 
@@ -31,7 +32,8 @@ pub(super) fn test_branches(observer: &mut Observer<'_>, requests: Vec<(usize, S
             .find(|open| open.incident.id == *id)
             .and_then(|open| Some((open, open.proposal.as_ref()?)))
             .expect("the incident has a pull request");
-        // The workspace of the base builds it, so that the branch cannot choose a remote.
+        // Build the branch in the workspace of the base, which fetches remote kustomize bases only
+        // from where the base does. That way the branch cannot choose a server.
         let branch = branches.entry(&proposal.commit).or_insert_with(|| {
             let commit = snapshot.repository.commit_by_id(&proposal.commit)?;
             Some(snapshot.workspace.deployment(&Base {
@@ -85,7 +87,8 @@ fn build_spec(branch: &Deployment, open: &OpenIncident) -> anyhow::Result<Backup
         .backup)
 }
 
-/// Returns the result instead if no request may be sent.
+/// Prepares the test of the incident's destinations. If no request may be sent to one of them, the
+/// error is the finding to report in place of a test result.
 fn prepare_test<'a>(
     subject: &'a Subject<'_>,
     incident: &'a Incident,
@@ -95,14 +98,15 @@ fn prepare_test<'a>(
     let cluster = subject.cluster;
     let mut destinations = list_destinations(incident, Stage::Protect, spec);
 
-    // A rotation that keeps its Secret may bring the new key with the merge.
+    // For a key rotation, skip the storages that keep the name of their Secret. That Secret may
+    // receive the new key only with the merge.
     if incident.action == Action::Rotate {
         destinations.retain(|Destination { storage, .. }| {
             let before = cluster.backup.storages.get(&storage.name);
             before.is_none_or(|before| before.credentials_secret() != storage.credentials_secret())
         });
     }
-    // Anyone may push a branch, so it cannot choose the server that gets a request.
+    // Anyone may push a branch, so send no request to a server that only the branch names.
     if let Some(unknown) = destinations
         .iter()
         .find(|destination| !destination.is_known_to(cluster, config))

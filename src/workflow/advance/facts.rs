@@ -101,7 +101,9 @@ impl Observer<'_> {
         destinations::test_branches(self, branches);
     }
 
-    /// Diagnoses one cluster of each new server, if there is any, because that may cover the others.
+    /// Runs the requested diagnoses. If some involve a server that has not been diagnosed yet, runs
+    /// only the first one for each server, because its result may also explain the other clusters.
+    /// The controller asks again for the diagnoses that it still needs.
     fn diagnose(&mut self, jobs: Vec<DiagnosisRef>) {
         let subjects = &self.subjects;
         let storages = |job: &DiagnosisRef| subjects[job.cluster].cluster.backup.storages.values();

@@ -23,8 +23,8 @@ pub(super) fn report_failure(failure: &Failure, command: &SuggestedCommand) -> P
     Progress::new(reason, &failure.message).hint(complete_hint(failure.hint.as_ref(), command))
 }
 
-/// Turns a hint of another command into one that works by itself. Flags belong to `command`, not to
-/// `advance`.
+/// Makes the hint of another command usable in the output of `advance`. A hint that has only flags
+/// is meant for `command`, not for `advance`, so it becomes `command` with these flags.
 pub(super) fn complete_hint(hint: Option<&Hint>, command: &SuggestedCommand) -> Hint {
     match hint {
         Some(Hint::Flags(flags)) => command.clone().replace_flags(flags).into(),
@@ -33,7 +33,8 @@ pub(super) fn complete_hint(hint: Option<&Hint>, command: &SuggestedCommand) -> 
     }
 }
 
-/// Leaves out flags, which work only with the command that made the proposal.
+/// Returns the hint of `failure`, unless it has only flags. Such flags work only with the command
+/// that made the proposal.
 pub(super) fn standalone_hint(failure: &Failure) -> Option<Hint> {
     failure
         .hint

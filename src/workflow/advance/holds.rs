@@ -18,8 +18,9 @@ use crate::report::{
 
 pub(super) const COMMENT_KIND: &str = "hold";
 
-/// A problem with a whole pull request. Each has a comment of its own, because any run can tell that
-/// a conflict is gone, but only one that reads all sites can judge the plan.
+/// A problem with a whole pull request. Each kind has its own comment, because different runs can
+/// delete them. Any run can tell that a conflict is gone, but only a run that reads all sites can
+/// judge the plan.
 #[derive(Clone, Copy)]
 pub(super) enum Obstacle {
     Conflict,
@@ -72,7 +73,9 @@ pub(super) fn update_obstacle(
     write(snapshot, number, Comment { name, text }, log);
 }
 
-/// Returns `None` if a storage was not checked, so that an earlier comment stays.
+/// Returns the comment about the storages of `members`, which share a site and a pull request.
+/// Returns `None` if no destination fails but a storage was not checked, so that an earlier comment
+/// stays.
 fn describe_storages(
     snapshot: &Snapshot<'_>,
     members: &[&Task<'_>],
@@ -87,7 +90,8 @@ fn describe_storages(
         return None;
     }
 
-    // Jobs on different sites may use the same name for their context, but not for a cluster.
+    // Name the comment after cluster ids, which differ between sites. The name of the context would
+    // not do, because the jobs of different sites may use the same one.
     if is_failback {
         let ids: Vec<String> = members
             .iter()
@@ -98,7 +102,8 @@ fn describe_storages(
         return Some(Comment { name, text });
     }
 
-    // More clusters can join this pull request, so the site's first cluster names the comment.
+    // More clusters can join this pull request, which must not rename the comment. So name it after
+    // the site's first cluster, even if that cluster is not a member.
     let context = &members.first()?.subject.access.context;
     let first = snapshot.clusters.iter().find(|cluster| {
         snapshot.access(cluster).context == *context && snapshot.observation(cluster).is_ok()

@@ -16,7 +16,8 @@ use crate::state::incidents::parse_branch_name;
 const MAX_FAILURES: usize = 4;
 
 pub(super) fn delete_all(snapshot: &Snapshot<'_>, remote: &Remote<'_>, log: &mut RunLog) {
-    // An incident that was not read may be a reverted one.
+    // Delete nothing if an incident was not read. It may have been reverted, and its branch would
+    // then have to stay.
     let may_delete = !snapshot.request.is_dry_run && !snapshot.is_incomplete;
     let Some(forge) = snapshot.forge.as_ref().filter(|_| may_delete) else {
         return;
@@ -46,8 +47,9 @@ pub(super) fn delete_all(snapshot: &Snapshot<'_>, remote: &Remote<'_>, log: &mut
     }
 }
 
-/// Leaves out the branches of reverted incidents. They show the revert after it has left the recent
-/// history, which keeps `advance` from proposing the change again.
+/// Returns leeward's branches, except those of reverted incidents. Such a branch is the evidence of
+/// the revert once the revert commit has left the recent history. It keeps `advance` from proposing
+/// the change again.
 fn list_candidates(snapshot: &Snapshot<'_>) -> anyhow::Result<Vec<String>> {
     let incidents = snapshot.incidents.values().flatten();
     let reverted: BTreeSet<&str> = incidents
@@ -74,7 +76,8 @@ fn delete_if_merged(
     let Some(tip) = remote.published_tip(branch)? else {
         return Ok(false);
     };
-    // The same commit can be under review again, after a revert or for another base.
+    // Keep a merged branch that has an open pull request. The same commit can be under review
+    // again, after a revert or for another base.
     if !snapshot
         .repository
         .is_fully_merged(&tip, &snapshot.base.commit)?

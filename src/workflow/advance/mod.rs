@@ -14,8 +14,11 @@
 //! 4. **Report.** Each `task` keeps its decision, and records the `outcome` of the action beside it. The
 //!    messages are written from these when the run ends.
 //!
-//! Afterwards, `unmanaged` observes and decides for the live clusters that leeward cannot change. An
-//! error that concerns one cluster becomes its entry in the report, and does not stop the others.
+//! Afterwards, `unmanaged` observes and decides for the live clusters that leeward cannot change.
+//! An error that concerns one cluster becomes its entry in the report, and does not stop the
+//! others.
+//!
+//! In these modules, a *rescue* is the first stage (`protect`) of an incident, such as a failover.
 
 mod deadlines;
 mod declined;
@@ -100,7 +103,8 @@ pub(crate) fn run(
     }
 }
 
-/// Gives the verdicts by the last fetched commit, after `error` has made any step impossible.
+/// Judges the clusters against the last fetched commit, and changes nothing. This is the fallback
+/// when `error` keeps the run from reading the remote or the forge.
 fn run_without_forge(
     request: &AdvanceRequest,
     now: Timestamp,
@@ -143,7 +147,8 @@ fn run_rounds(
         std::thread::sleep(pause.min(remaining));
         pause = (pause * 2).min(MAX_PAUSE);
 
-        // Each run repeats the diagnosis of a lasting failure.
+        // Keep the steps of earlier rounds, except their diagnoses. Each round diagnoses a lasting
+        // failure again, so the report would repeat it.
         let mut steps = outcome.report.steps;
         steps.retain(|step| step.kind != StepKind::Diagnosis);
         (outcome, awaited) = run_once(request, now + started.elapsed(), started)?;
@@ -201,7 +206,8 @@ fn run_once(
     // Each round has a workspace of its own, so that it repeats a read that has failed.
     let (workspace, base_name) = fetch_base(request)?;
 
-    // The commands in a job's log run on a workstation, whose own branch may be stale.
+    // Make suggested commands name the fetched base. People copy them from a job's log to a
+    // workstation, where the local branch of that name may be stale.
     let mut request = request.clone();
     if let Some(base) = &mut request.repository.base {
         base.clone_from(&base_name);
@@ -252,12 +258,13 @@ fn run_once(
         findings: Vec::new(),
     };
 
-    // Only the last round deletes keys and watches the other clusters, so that neither can end or
-    // slow the wait.
+    // If an event is awaited, another round follows. Only the last round deletes unused keys and
+    // watches the unmanaged clusters, so that neither step can end or slow the wait.
     let awaited = awaited_event(&report)
         .filter(|_| started.elapsed() < request.wait)
         .map(str::to_owned);
-    // A missed deadline does not end the wait, because the recovery still makes progress.
+    // Add the alarms only after `awaited` is known. A missed deadline must not end the wait,
+    // because the recovery still makes progress.
     report.clusters.extend(alarms);
     let probes = Arc::clone(&observer.probes);
     let mut is_incomplete = snapshot.is_site_incomplete;
@@ -284,7 +291,8 @@ fn run_once(
     Ok((AdvanceOutcome { report, protection }.redacted(), awaited))
 }
 
-/// Lists the sites before the first step if the run covers no cluster of Git.
+/// If the run covers no cluster that Git declares, lists the unmanaged live clusters now instead of
+/// after all steps. Otherwise returns `None`.
 ///
 /// # Errors
 /// Refuses a run that has no cluster to watch either.
@@ -295,7 +303,9 @@ fn list_if_git_has_none(
     let Err(refusal) = snapshot.refuse_empty_selection() else {
         return Ok(None);
     };
-    // In an unrelated repository, the current context says nothing about what to watch.
+    // Refuse if neither `leeward.yaml`, a flag nor a file in Git points to a live cluster. The
+    // repository may be unrelated to backups, and the current context then says nothing about what
+    // to watch.
     if !snapshot.config().has_contexts()
         && !snapshot.request.access.is_explicit()
         && snapshot.unmanaged_sources.is_empty()

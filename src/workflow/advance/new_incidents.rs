@@ -26,7 +26,7 @@ use crate::workflow::recovery::ClusterFindings;
 /// The clusters of one pull request.
 pub(super) struct Group<'a> {
     pub(super) snapshot: &'a Snapshot<'a>,
-    /// That of the first member, with the earlier ids of all.
+    /// The incident of the first member, with the `earlier_ids` of all members.
     pub(super) incident: NewIncident,
     pub(super) diagnosis: Option<&'a DiagnosisReport>,
     /// The indices of the tasks.
@@ -52,7 +52,8 @@ pub(super) fn open_all(
         id,
     } in groups
     {
-        // The replacement of a key may have covered some of them.
+        // Skip the members that already have an outcome. The key replacement of an earlier group
+        // may have included them.
         members.retain(|&index| matches!(tasks[index].pending_step(), Some(Step::OpenIncident(_))));
         if members.is_empty() {
             continue;
@@ -94,7 +95,7 @@ pub(super) fn open_all(
             } => {
                 let mut command = group.command_with_id(&mut ids, tasks);
                 if let Some(target) = target {
-                    // The action follows from the target.
+                    // Leave out `--action`, because `propose` derives it from the target.
                     command = command.without(&[Flag::ACTION]).flag(Flag::TO, target);
                 }
                 let outcome = Outcome::Declined {
@@ -157,7 +158,7 @@ fn describe_diagnosis(observer: &Observer<'_>, reference: &DiagnosisRef) -> Opti
 }
 
 fn to_outcome(obstacle: &TargetObstacle, command: SuggestedCommand) -> Outcome {
-    // The action follows from the target that the person chooses.
+    // Leave out `--action`, because `propose` derives it from the target that the user chooses.
     let command = command.without(&[Flag::ACTION]);
     match obstacle {
         TargetObstacle::PlanFailed(failure) => Outcome::Failed {
@@ -176,7 +177,8 @@ fn to_outcome(obstacle: &TargetObstacle, command: SuggestedCommand) -> Outcome {
 }
 
 impl Group<'_> {
-    /// Returns all tasks of the branch. `propose` would refuse to drop those that it has already.
+    /// Returns the members, and the tasks that are already in the pull request. A proposal has to
+    /// name both, because `propose` refuses to drop a cluster from a branch.
     fn branch_members(&self) -> Vec<usize> {
         let mut members = [self.members.as_slice(), &self.joined].concat();
         members.sort_unstable();
@@ -268,7 +270,9 @@ impl Group<'_> {
         Ok(())
     }
 
-    /// Leaves out the clusters that were already patched, because the script would fail for them.
+    /// Prepares the `plan --direct` command that the report suggests if the pull request cannot be
+    /// opened. Leaves out the live clusters that were already patched, because the script would
+    /// fail for them.
     fn suggest_direct_failover(
         &self,
         spec: &ProposalSpec<'_>,
@@ -289,7 +293,9 @@ impl Group<'_> {
         }
     }
 
-    /// If the diagnosed cluster is no member, only what its diagnosis says about the server applies.
+    /// Returns the diagnosis for the pull request. If it was made for a cluster outside `members`,
+    /// only its statements about the server apply, so that cluster's names and deadlines are
+    /// removed.
     fn diagnosis_for(&self, tasks: &[Task<'_>], members: &[usize]) -> Option<DiagnosisReport> {
         let mut report = self.diagnosis?.clone();
         recommend_move(&mut report);

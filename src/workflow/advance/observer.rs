@@ -22,7 +22,8 @@ pub(super) struct Observer<'a> {
     pub(super) diagnoses: BTreeMap<DiagnosisRef, DiagnosisReport>,
     pub(super) probes: Arc<ProbeCache>,
     pub(super) clock: RunClock,
-    /// Set if a rescue is due, and the forge cannot be read.
+    /// The error from the forge, if a new incident is due and the earlier pull requests for it
+    /// could not be read. The run then only reports, and takes no step.
     pub(super) forge_error: Option<anyhow::Error>,
     pub(super) shared: SharedReads<'a>,
     pub(super) rejections: RejectionReader<'a>,

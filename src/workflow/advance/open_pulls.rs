@@ -154,7 +154,8 @@ impl PullRefresh<'_> {
             path.escape_debug(),
             failure.message
         );
-        // The cause can differ between the jobs of two sites, so the comment leaves it out.
+        // The jobs of all sites share this comment, and each may fail for another cause. So the
+        // comment names only the conflict, and not `failure`.
         if failure.kind != FailureKind::External {
             let reason =
                 format!("`{path}` conflicts with `{base_branch}`, and leeward cannot resolve that");
@@ -167,7 +168,9 @@ impl PullRefresh<'_> {
         let snapshot = self.snapshot;
         let has_conflict = matches!(proposal.merge, BranchMerge::Conflict(_));
         let clusters = self.find_clusters(proposal)?;
-        // The jobs of two sites would overwrite each other's description in every run.
+        // Unless there is a conflict, leave the pull request alone if this run has not read all its
+        // clusters. Otherwise the jobs of two sites would overwrite each other's description in
+        // every run.
         if !has_conflict
             && clusters
                 .iter()
@@ -255,7 +258,8 @@ impl PullRefresh<'_> {
 
         let deployment = self.snapshot.workspace.base()?;
 
-        // The name of a folder can contain spaces too.
+        // Spaces separate the cluster ids, but the folder in an id can contain spaces too. So join
+        // words until they form a known id.
         let mut found = Vec::new();
         let mut name = String::new();
         for word in names.split_inclusive(' ') {

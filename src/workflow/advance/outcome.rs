@@ -213,7 +213,8 @@ fn report_refusal(findings: &[Finding], command: &SuggestedCommand) -> Progress 
     let messages: Vec<&str> = refusals().map(|finding| finding.message.as_str()).collect();
     let hints = refusals().map(|finding| complete_hint(finding.hint.as_ref(), command));
 
-    // Only time has to pass, and the backups work meanwhile.
+    // If the only refusal is that restore points are still retained, report a wait. No person has
+    // to act, and backups work in the meantime.
     if !messages.is_empty() && refusals().all(|finding| finding.id == ids::RESTORE_POINTS_KEPT) {
         return Progress::new(Reason::Backup, messages.join("; "))
             .waiting_for(Progress::END_OF_RETENTION)

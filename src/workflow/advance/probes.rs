@@ -46,7 +46,8 @@ pub(super) fn probe_storages(observer: &mut Observer<'_>, first: usize) {
                 continue;
             };
 
-            // A probe without a key gets the same response for every cluster and bucket.
+            // Clusters share a probe if it has no access key, because the server then gives the
+            // same response for every cluster and bucket.
             let secret = storage.credentials_secret();
             let has_key = reads_secrets || secret.is_none();
             let writes = needs_write && snapshot.may_write_probe();

@@ -39,7 +39,8 @@ pub(super) struct ProbedTarget {
     pub(super) name: String,
     /// The warnings and notes of its probes.
     pub(super) findings: ClusterFindings,
-    /// Whether a probe has timed out. The plan would wait again if it read the target.
+    /// Whether a probe of the target has timed out. The planner then gets no keys, because it would
+    /// wait for the same timeout if it read the target.
     pub(super) has_timed_out: bool,
 }
 
@@ -218,7 +219,8 @@ impl ProposalSpec<'_> {
                     .collect(),
                 all: false,
                 exclude: Vec::new(),
-                // The diagnosis names the endpoint, which each cluster may know by another name.
+                // Pass the storage's name only if there is no diagnosis. A diagnosis identifies the
+                // storage by its endpoint, for which each cluster may use another name.
                 storage: undiagnosed.map(|rescue| rescue.storage.to_owned()),
                 scope: StorageScope::Endpoint,
             },

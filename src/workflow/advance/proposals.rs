@@ -31,7 +31,8 @@ pub(super) fn propose_all(
         conflicts,
     } in groups
     {
-        // A new key or a failed request may have ended a task since the decision.
+        // Skip the tasks that already have an outcome, because of a key replacement or a failed
+        // request earlier in this run.
         members.retain(|&index| {
             matches!(
                 tasks[index].pending_step(),
@@ -117,7 +118,8 @@ pub(super) fn propose(
     let recovery = match spec.run(snapshot, &clusters) {
         Ok(recovery) => recovery,
         Err(error) => {
-            // A remote or a site that is down would only be waited for again.
+            // Try again without the clusters whose plan fails. Do not retry after an external
+            // failure, because each attempt would wait again for the remote or site that is down.
             if to_failure(&error).kind != FailureKind::External && members.len() > 1 {
                 let plannable = leave_out_failing_plans(snapshot, spec, tasks, members);
                 if (1..members.len()).contains(&plannable.len()) {

@@ -62,7 +62,8 @@ impl Group<'_> {
     ) -> anyhow::Result<()> {
         let snapshot = self.snapshot;
         let mut users = self.find_key_users(failing)?;
-        // A person may have proposed a key for some of them only.
+        // A person may already have proposed a new key for only some of these clusters. Leave those
+        // out, unless the failing cluster is one of them.
         let is_served = |user: &ClusterId| {
             let mut own = tasks.iter().filter(|task| task.cluster.id == *user);
             own.any(has_proposed_key)
@@ -83,7 +84,8 @@ impl Group<'_> {
         }
 
         if let IncidentPlan::Declined { rejection, .. } = &self.incident.plan {
-            // `propose` could not restore the Secrets of a deleted branch.
+            // Suggest `key --pr` instead of `propose`, which cannot recreate the encrypted Secrets
+            // of a deleted branch.
             let reopen = snapshot
                 .command(Subcommand::Key)
                 .flag(Flag::STORAGE, &self.incident.storage)

@@ -99,7 +99,8 @@ fn read_state(
     let site = snapshot.access(task.cluster).site();
     let keys = OwnedKeys::of_storage(forwards, storage, namespace, site, &settings, snapshot.now)?;
     let creator = (snapshot.repository).key_creator(&tip, &snapshot.base.commit, &incident.id)?;
-    // 0.2.0 recorded no creator. Only the keys of `advance` come with a diagnosis.
+    // leeward 0.2.0 did not record who created a key. For such a key, assume that this job created
+    // it if the incident has a cause, because only `advance` adds a diagnosis to a new key.
     let is_creator = creator.map_or(!incident.cause.name.is_empty(), |creator| {
         keys.is_creator(&key.fingerprint, &creator)
     });

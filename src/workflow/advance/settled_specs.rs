@@ -13,8 +13,9 @@ const MAX_RECENT_COMMITS: usize = 10;
 
 type Specs = BTreeMap<ClusterId, BackupSpec>;
 
-/// Builds the newest commit of the base that every controller should have applied by now. If one of
-/// `clusters` was changed and reverted since, it returns the settings in between.
+/// Returns the backup settings at the newest commit of the base that every controller should have
+/// applied by now. If one of `clusters` was changed after that commit and then reverted, returns
+/// the settings that it had in between.
 pub(super) fn read_settled_specs(
     snapshot: &Snapshot<'_>,
     clusters: &[&Cluster],

@@ -30,7 +30,7 @@ use crate::workflow::status::{IncidentFilter, IncidentReview, PullRequestLookup}
 
 pub(super) struct Snapshot<'a> {
     pub(super) request: &'a AdvanceRequest,
-    /// Its base is the fetched one.
+    /// A workspace whose base is the fetched branch of the remote.
     pub(super) workspace: &'a Workspace,
     pub(super) repository: &'a Repository,
     pub(super) now: Timestamp,
@@ -47,11 +47,13 @@ pub(super) struct Snapshot<'a> {
     pub(super) incidents: BTreeMap<ClusterId, Vec<OpenIncident>>,
     /// Whether Git has clusters or incidents that could not be read.
     pub(super) is_incomplete: bool,
-    /// Whether those may belong to a site of this run.
+    /// Whether the unread clusters or incidents may belong to a site that this run covers.
     pub(super) is_site_incomplete: bool,
-    /// The sources whose clusters only the sites can show.
+    /// The sources in Git, such as Terraform files, whose clusters leeward can find only by listing
+    /// the live ones.
     pub(super) unmanaged_sources: Vec<UnreadSource>,
     pub(super) observations: BTreeMap<ClusterId, Observation>,
+    /// The annotations on Backups that record since when each cluster has been unprotected.
     pub(super) records: BTreeMap<ClusterId, UnprotectedRecords>,
     pub(super) placements: BTreeMap<ClusterId, Placement>,
     taken_ids: OnceCell<BTreeSet<String>>,
@@ -147,7 +149,7 @@ impl<'a> Snapshot<'a> {
         Ok(snapshot)
     }
 
-    /// A run that covers no cluster must not report that all is well.
+    /// Refuses a run that covers no cluster, because it must not report that all is well.
     pub(super) fn refuse_empty_selection(&self) -> Result<(), Failure> {
         let is_elsewhere =
             |cluster: &Cluster| matches!(self.observation(cluster), Err(NotRead::OtherSite));

@@ -16,7 +16,7 @@ use crate::suggestion::Subcommand;
 use crate::workflow::recovery::{ServerFailure, ServerFailures, rehearse_failures};
 use crate::workflow::shared::probes::{DestinationTest, map_by_server};
 
-/// Each query belongs to the cluster at a position, which has no other.
+/// Each query comes with the position of its cluster. A cluster has at most one query.
 pub(super) fn rehearse_and_probe(observer: &mut Observer<'_>, queries: Vec<(usize, TargetQuery)>) {
     if queries.is_empty() {
         return;
@@ -72,8 +72,9 @@ pub(super) fn rehearse_and_probe(observer: &mut Observer<'_>, queries: Vec<(usiz
     }
 }
 
-/// Probes the target of each proven recovery, unless a person has to choose. All probes run at once,
-/// so that servers that hang cost only one timeout. Returns each cluster's findings by target.
+/// Probes the target of each rehearsal whose plan has passed. Skips a cluster whose target a person
+/// has to choose. All probes run at once, so that servers that hang cost only one timeout. Returns
+/// each cluster's findings by target.
 pub(super) fn probe_targets(
     observer: &Observer<'_>,
     clusters: &[(&Subject<'_>, &[OutageRehearsal])],
@@ -86,7 +87,8 @@ pub(super) fn probe_targets(
             continue;
         }
         for rehearsal in *rehearsals {
-            // A claim can also bind without a `StorageClass`, so the only target is worth a try.
+            // Do not test a volume target if it is the only target. A claim can also bind without a
+            // `StorageClass`, so the target is worth a try even if the test would fail.
             if let Ok(recovery) = &rehearsal.outcome
                 && (rehearsals.len() > 1 || !recovery.storages.iter().any(Storage::is_volume))
             {

@@ -20,25 +20,30 @@ pub(super) type Deadlines<'a> = BTreeMap<&'a ClusterId, Deadline>;
 pub(super) struct Task<'a> {
     pub(super) subject: &'a Subject<'a>,
     pub(super) cluster: &'a Cluster,
-    /// Whether its site was read. If not, it stays in its open pull request, and keeps its report.
+    /// Whether the live cluster was read. If not, the cluster stays in its open pull request, and
+    /// the result of a proposal does not replace its report entry.
     pub(super) is_read: bool,
     pub(super) incident: Option<&'a OpenIncident>,
     /// What the controller has decided.
     step: Step,
     /// What the run has achieved. `None` if it has not acted for this task.
     outcome: Option<Outcome>,
+    /// The state that selects the comment on the incident's pull request.
     pub(super) review: Option<Review>,
-    /// The way to move the backups if the pull request cannot be opened.
+    /// The `plan --direct` command that moves the backups if the pull request cannot be opened.
     pub(super) direct_failover: Option<SuggestedCommand>,
+    /// The test backup to create for the cluster.
     pub(super) backup: Option<NewBackup>,
+    /// The annotations to write to the cluster's Backups, which tell later runs about probes.
     pub(super) records: Vec<ProbeRecord>,
     /// The id of the incident that this run has proposed for the cluster.
     pub(super) new_incident: Option<String>,
     pub(super) pull_request: Option<PullRequestStatus>,
 }
 
-/// Returns one task for each entry of the decisions, in their order. The last of a subject has
-/// the cluster's writes to Backups. Also returns the deadline of each cluster.
+/// Returns one task for each entry of the decisions, in their order. The last task of each cluster
+/// also carries the cluster's test backup and probe records. Also returns the deadline of each
+/// cluster.
 pub(super) fn list_tasks<'a>(
     snapshot: &'a Snapshot<'a>,
     subjects: &'a [Subject<'a>],

@@ -65,7 +65,8 @@ pub(crate) fn run_all(
     });
 
     let outcomes = || results.iter().filter_map(|result| result.value.as_ref());
-    // A cluster that was not read may have the storage.
+    // Refuse an unknown `--storage` only if all clusters were read, because an unread cluster may
+    // have that storage.
     if outcomes().count() == results.len() {
         let names = outcomes().flat_map(|(outcome, _)| &outcome.storage_names);
         let names: BTreeSet<&str> = names.map(String::as_str).collect();

@@ -1,7 +1,8 @@
 //! Checks the sources of a copy script, for `--copy-to --read-secrets`.
 //!
-//! The script cannot compare GTID sets. It gets the result from here, with a digest of the binlogs
-//! that the result is about, and writes `pitr` only if its copy has the same binlogs.
+//! The script cannot compare GTID sets, so this module does that and writes the result into the
+//! script, with a digest of the binlogs that it checked. The script adds `pitr` to a restore
+//! manifest only if the copied binlogs have the same digest.
 
 use std::ops::ControlFlow;
 
@@ -24,7 +25,8 @@ pub(super) fn check_sources(
 ) -> Vec<String> {
     let mut notes = Vec::new();
 
-    // The digests come first. If binlogs change during the check, no copy matches them.
+    // Compute the digests before the check. If the binlogs change during the check, no copy matches
+    // the digests, so the script does not use the outdated result.
     let mut storages = Vec::new();
     for copy in &mut script.binlogs {
         match digest_binlogs(&mut checker, cluster, &cluster.spec.storages[&copy.storage]) {

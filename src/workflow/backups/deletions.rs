@@ -77,7 +77,7 @@ pub(super) fn review(
         let (text, caveats) =
             render_script(workspace, request, connected, live, &plan, has_all_restores)?;
         script = Some(text);
-        // The script usually goes to a file, so the terminal shows them too.
+        // Show the caveats in the terminal too, because the script is usually redirected to a file.
         notes.extend(caveats);
     } else {
         notes.extend(plan.failed_check.clone());
@@ -101,7 +101,8 @@ fn read_incidents(
     let mut open: Vec<_> = overlays.map(|overlay| &overlay.incident).collect();
     open.retain(|incident| incident.cluster.matches_id(id));
 
-    // Without the history, more Backups stay.
+    // It is safe to continue without the closed incidents, because the review then only keeps more
+    // Backups.
     let history = read_closed_incidents(deployment).unwrap_or_else(|error| {
         notes.push(format!("earlier incidents were not read: {error:#}"));
         Vec::new()

@@ -113,7 +113,8 @@ fn report_cluster(
     let mut retained = list_retained(state, backups, cluster.versions.operator, now)?;
 
     let new_checker = || BackupChecker::new(shared.keys.clone(), CheckOptions::quick(now));
-    // The copy script sends the session token, and a size does not depend on what backups can use.
+    // Use a Secret's session token even if the cluster's backups ignore it. The copy script sends
+    // the token too, and measuring sizes does not test whether backups can use the key.
     let storages = cluster.storages(client).with_session_token();
     let of_backups = retained.iter().map(|entry| &entry.backup.storage);
     let storage_names: BTreeSet<String> = spec.storages.keys().chain(of_backups).cloned().collect();
@@ -291,7 +292,8 @@ fn suggest_copy(
         return None;
     }
 
-    // An unused storage without Backups on the same server may have their binlogs.
+    // Also suggest each unused storage on the same server that has no Backups, because it may hold
+    // the binlogs for these backups.
     let sources = unused_storages
         .iter()
         .filter_map(|name| spec.storages.get(*name));

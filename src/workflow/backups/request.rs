@@ -11,14 +11,15 @@ pub(crate) struct BackupsRequest {
     pub(crate) storages: Vec<String>,
     /// The storage or target for which to generate a copy script.
     pub(crate) copy_to: Option<String>,
-    /// Set to print the deletion script. It has the Backups that the user gives up before their time.
+    /// Set to print the deletion script. The list names the Backups that the user wants to delete
+    /// although they would otherwise be kept.
     pub(crate) delete_script: Option<Vec<String>>,
     /// For a copy: the addresses at which this machine reaches storages, as `[STORAGE=]URL`.
     pub(crate) endpoints: Vec<String>,
     /// Whether to use the keys in the cluster's Secrets, to measure the size of each backup or to
     /// check the sources of a copy.
     pub(crate) reads_secrets: bool,
-    /// Its time limit also applies to each response of a storage.
+    /// The access to the API server. Its time limit also applies to each response of a storage.
     pub(crate) access: KubeOptions,
     pub(crate) repository: RepositoryOptions,
 }

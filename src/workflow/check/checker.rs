@@ -30,9 +30,10 @@ pub(super) struct Checker<'a> {
     /// `None` if only Git is read.
     pub(super) forge: Option<Vec<CheckResult>>,
     pub(super) new_keys: KeyResults,
+    /// Whether the name of a Service may lead this machine to another site than the checked one.
     pub(super) may_reach_other_site: bool,
 
-    /// By context.
+    /// The result of checking each site's token, by kubeconfig context.
     pub(super) site_tokens: Memo<Option<String>, Option<CheckResult>>,
     pub(super) site_versions: SiteVersions,
 }
@@ -45,7 +46,8 @@ fn may_reach_other_site(rehearsal: &Rehearsal) -> bool {
         .map(|rehearsed| rehearsed.cluster.placement().site.clone())
         .collect();
 
-    // A pod that checks one site is taken to run there.
+    // Outside a pod, this machine may belong to any site in `leeward.yaml`, so count those too. A
+    // pod that checks only one site is assumed to run on that site.
     if !is_in_pod() {
         let config = &rehearsal.config;
         let own = config

@@ -1,4 +1,5 @@
-//! Connects to the site of one cluster, and combines both answers into its entry of the report.
+//! Connects to the site of one cluster, and checks whether the cluster can be restored and whether
+//! it could fail over. Both results go into its entry of the report.
 
 use super::checker::Checker;
 use super::failover::FailoverCheck;

@@ -118,7 +118,8 @@ impl<'a> DrillCheck<'a> {
         }
         match self.find_live(id) {
             Some(live) => sites[&self.context_of(id)].assess(id, live),
-            // The site's record may be that of a namesake. The other checks report the error.
+            // Without the live cluster, the site's drill record may belong to another cluster with
+            // the same name. The other checks report the failed read.
             None => DrillAssessment::new(DrillStanding::CannotTell),
         }
     }
@@ -156,7 +157,8 @@ impl<'a> DrillCheck<'a> {
             .map(|id| self.context_of(id))
             .collect();
         if request.clusters.is_empty() {
-            // A copy can outlive the last cluster of its site.
+            // Also read the sites without any cluster, because a drill's copy can remain after the
+            // last cluster of its site is gone.
             let reached = rehearsal.survey.reached_contexts.iter();
             contexts.extend(reached.map(|context| self.or_current(context.as_deref())));
         }
@@ -192,7 +194,8 @@ impl<'a> DrillCheck<'a> {
             }
         });
 
-        // Namesakes without a context cannot all run on this site.
+        // Count each `NAMESPACE/NAME` once. Several roots without a context may declare the same
+        // name, but only one of these clusters can run on this site.
         let queue: BTreeSet<String> = self
             .declared
             .iter()

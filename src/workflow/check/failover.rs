@@ -218,7 +218,8 @@ impl FailoverCheck<'_> {
             }
         }
 
-        // A forward leads to the cluster's own site.
+        // The name of a Service may have led this machine to another site, so a passed probe proves
+        // nothing. A port forward is exempt, because it always leads to the cluster's own site.
         let is_forwarded = probed.is_ok_and(|probed| probed.log.forward.is_some());
         if self.checker.may_reach_other_site && !is_forwarded {
             let namespace = self.rehearsed.cluster.id.namespace.as_deref();

@@ -1,4 +1,5 @@
-//! Answers whether the forge would accept the branch and the pull request of a rescue, and for how long.
+//! Checks whether the forge would accept the branch and the pull request of a recovery, and when
+//! its token expires.
 
 use jiff::Timestamp;
 
@@ -24,7 +25,8 @@ pub(super) fn check(
         Ok(connected) => connected,
         Err(error) => {
             let failure = to_failure(&error);
-            // The flags that select a remote or a forge belong to other commands.
+            // Drop a hint that suggests flags, because `check` has none that select a remote or a
+            // forge.
             let hint = failure.hint.filter(|hint| !matches!(hint, Hint::Flags(_)));
             return vec![
                 CheckKind::Forge
@@ -106,7 +108,9 @@ fn judge_push(probe: PushProbe, permission: &PullRequestPermission) -> CheckResu
     let check = CheckKind::Forge;
     let rejected =
         |reason: &str| check.not_ready("push-rejected", format!("a test push failed: {reason}"));
-    // Git evidently does not use a token that may write, and a job's token has rights of its own.
+    // In two cases, a failed login by git does not mean that `advance` would fail. If the token may
+    // write, git has evidently used other credentials. If it is a CI job's token, the job of
+    // `advance` has its own rights.
     let may_differ_from_advance = matches!(
         permission,
         PullRequestPermission::Granted | PullRequestPermission::PerJob

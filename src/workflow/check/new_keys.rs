@@ -25,7 +25,8 @@ struct KeyCheck<'a> {
 
 pub(super) fn check(checker: &Checker<'_>) -> anyhow::Result<KeyResults> {
     let mut results = KeyResults::new();
-    // As in `advance`, only the base can allow the use of a MinIO admin.
+    // Read `createKeys` from the base and not from `--config`. As in `advance`, only the base can
+    // allow the use of a MinIO admin's credentials.
     let config = checker.workspace.base()?.config().ok();
     let config = config.filter(|config| config.create_keys);
     let (Some(config), Some(access)) = (config, &checker.request.access) else {
@@ -118,7 +119,8 @@ impl<'a> KeyCheck<'a> {
     ) -> anyhow::Result<KeyRehearsal> {
         let checker = self.checker;
         let request = checker.request;
-        // The planner refuses to compete with some incidents, which is no fault of the setup.
+        // Skip the rehearsal if one of the clusters has an open incident. The planner may then
+        // refuse a rotation, which does not mean that the setup is wrong.
         for own in &checker.rehearsal.clusters {
             let mut incidents = own.merged_incidents.iter().chain(&own.proposed_incidents);
             if let Some(open) = incidents.next().filter(|_| group.contains(&own.cluster.id)) {

@@ -33,7 +33,9 @@ pub(super) fn rehearse_live(
     let interrupted =
         check_interrupted_restore(&restores, &live.cluster.state, &live.cluster.backups);
 
-    // Otherwise Secrets may not be read, or another check has reported what these reads would find.
+    // Read the Secrets and the bucket only for a backup that is complete and was fully checked. For
+    // any other backup, either this run may not read Secrets, or another check has already reported
+    // what these reads would find.
     if let Some((backup, restorability)) = best
         && restorability.is_complete()
         && restorability.unchecked().is_none()

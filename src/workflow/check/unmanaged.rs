@@ -29,7 +29,7 @@ use crate::workflow::shared::integrity::StorageKeys;
 use crate::workflow::shared::probes::Prober;
 
 /// Returns an entry for each live cluster that leeward cannot change, and for each unread folder or
-/// file that none of them stands for.
+/// file that matches none of these clusters.
 pub(super) fn check(checker: &Checker<'_>, warnings: &mut Vec<Finding>) -> Vec<ClusterReadiness> {
     let survey = &checker.rehearsal.survey;
     let (remotes, mut sources): (Vec<&UnreadSource>, Vec<_>) = checker
@@ -70,7 +70,8 @@ fn is_listing_required(checker: &Checker<'_>, site: &UnlistedSite) -> bool {
         return true;
     }
 
-    // If none of the site's clusters in Git was read, they are excluded or report the error.
+    // If Git has clusters on this site and none of them was read, do not report the failed listing
+    // too. These clusters are either excluded, or report the error themselves.
     let flag = request
         .access
         .as_ref()
@@ -226,7 +227,8 @@ fn check_watched(
 fn connect(checker: &Checker<'_>, watched: &WatchedCluster) -> Result<ReadCluster, Unchecked> {
     let live = &watched.live;
     let backups = live.backups.clone().map_err(|error| Unchecked {
-        // The cluster may belong to another team.
+        // The cluster may belong to another team, so a forbidden list of Backups counts as not
+        // checked instead of as a failure.
         reason: match error.reason {
             ErrorReason::Forbidden => ErrorReason::NotRequested,
             _ => ErrorReason::CannotTell,

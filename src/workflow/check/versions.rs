@@ -30,13 +30,13 @@ pub(super) struct SiteVersions {
 pub(super) struct Operator {
     pub(super) version: Option<Version>,
     pub(super) crds: Crds,
-    /// Whether it may also run a cluster of the same name.
+    /// Whether the operator may also run a cluster with the same name in another namespace.
     has_namesake: bool,
     read_errors: Vec<String>,
 }
 
 impl Operator {
-    /// Adds the CRDs that Git deploys to the `version` that it declares.
+    /// Describes the operator by the CRDs that Git deploys, and by the `version` that Git declares.
     pub(super) fn from_git(
         checker: &Checker<'_>,
         id: &ClusterId,

@@ -1,4 +1,5 @@
-//! The warnings about a cluster that change neither answer.
+//! The warnings about a cluster that affect neither whether it can be restored nor whether it could
+//! fail over.
 
 use super::checker::Checker;
 use crate::model::finding::Finding;

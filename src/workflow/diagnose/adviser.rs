@@ -27,7 +27,7 @@ pub(super) enum GitUse {
     Everything,
     /// Only what a bundle records, so that it gives the same report later.
     Recordable,
-    /// Saved evidence may come from another repository.
+    /// Git is not used, because saved evidence may come from another repository.
     Nothing,
 }
 
@@ -117,7 +117,8 @@ impl Adviser<'_> {
         }
 
         if let Some(observed) = observed {
-            // The context of this run may have been the current one, or one from `leeward.yaml`.
+            // Name the context explicitly in the suggested commands. This run may have taken it
+            // from the kubeconfig's current context or from `leeward.yaml`.
             let mut access = options.access_flags.clone();
             if let Some(context) = context {
                 access = (Flag::CONTEXT.with(context)).append(&access.without(&[Flag::CONTEXT]));
@@ -198,7 +199,8 @@ fn fit_subject_to_decision(
     subject.storage = decision.storage.clone().or(subject.storage.take());
     if subject.clusters.is_empty() {
         subject.clusters = match settings.declared.as_slice() {
-            // The evidence fits storages on several servers, and only one of them has failed.
+            // The evidence fits storages on several servers, but only one of them has failed. So
+            // use a placeholder, and let the user name the cluster.
             [first, others @ ..]
                 if others
                     .iter()

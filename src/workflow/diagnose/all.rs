@@ -110,7 +110,8 @@ fn suggest_recoveries(
     results: &[Visited<DiagnoseOutcome>],
     notes: &mut Vec<String>,
 ) -> Vec<SuggestedRecovery> {
-    // `AllClusters` has identified each cluster, and has noted the roots that do not build.
+    // Errors from Git are ignored here. `AllClusters` has already identified each cluster, and has
+    // added a note for the roots that do not build.
     let base = shared.workspace.base().ok();
     let declared = base
         .and_then(|base| base.clusters().ok())

@@ -38,7 +38,8 @@ impl ClusterDiagnosis<'_> {
         now: Timestamp,
     ) -> anyhow::Result<DiagnosisReport> {
         let report = self.run_once(shared, now, false)?;
-        // Without the log of a failed pod, only a write shows a full disk or a quota. It also tells a slow
+        // If the read-only diagnosis is inconclusive, repeat it with a test object. Without the log
+        // of a failed pod, only a write shows a full disk or a quota. A write also tells a slow
         // upload from a storage whose writes hang.
         let is_undecided =
             report.leading_suspect.cause == Cause::CannotTell || report.has_exhausted_time_limit();

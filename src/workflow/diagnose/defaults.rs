@@ -166,7 +166,7 @@ fn list_s3_targets<'a>(
     history: &OutageHistory<'a>,
     notes: &mut Vec<String>,
 ) -> Vec<&'a str> {
-    // The live settings have the values of variables.
+    // Prefer the live settings, in which the variables have been substituted.
     let live_spec = history
         .observed
         .and_then(|observed| observed.backup_spec.as_ref());

@@ -116,7 +116,8 @@ pub(super) fn collect(
         )?;
     }
 
-    // A storage that hangs can take all the time of the probes, so the check cannot follow them.
+    // Check the backups in parallel with the probes. Both share one time limit, which a probe of a
+    // storage that hangs can use up.
     let (checked_backups, probes) = parallel::join(
         || check.map(|check| check.run(now)),
         || {

@@ -11,7 +11,7 @@ pub(crate) struct SharedReads<'a> {
     pub(super) history: HistoryCache,
     /// `None` for a single cluster, whose probe logs may be saved and must all be its own.
     pub(super) probes: Option<Arc<ProbeCache>>,
-    /// Whether a pull request can be opened. Only a live run asks.
+    /// Whether a pull request can be opened. Always false unless the run reads a live cluster.
     pub(super) is_on_forge: bool,
 }
 

@@ -21,7 +21,7 @@ use crate::workflow::shared::integrity::{
 pub(super) struct ClusterAccess<'a> {
     /// Exclusive, because the check runs in another thread.
     pub(super) client: &'a mut KubeClient,
-    /// The objects before masking, which could change the location of a backup.
+    /// The objects before their secrets were masked. Masking could change the location of a backup.
     pub(super) unmasked: Observed,
     /// `None` if Git does not have the cluster.
     pub(super) id: Option<ClusterId>,
@@ -82,7 +82,8 @@ impl<'a> StoredBackupCheck<'a> {
             return Ok(None);
         }
 
-        // A storage that hangs has to leave time for the others.
+        // Allow each response only part of the time limit, so that a storage that hangs leaves time
+        // for the others.
         let response_timeout = probe.timeout * 2 / 5;
         let mut keys = StorageKeys::new(options.reads_secrets, response_timeout)
             .with_files(None, probe.ca_file.as_deref())?

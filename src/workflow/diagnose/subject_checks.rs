@@ -225,7 +225,8 @@ pub(super) fn describe_refused_key_file(
     let storage = subject.storage.as_deref()?;
     let files = &request.options.probe.credentials;
     let find = |name: Option<&str>| files.iter().find(|file| file.storage.as_deref() == name);
-    // Otherwise the probe may have used the Secret in place of a file that names no storage.
+    // A file that names no storage is known to have been used only if Secrets were not read, or if
+    // the user named the storage. Otherwise the probe may have used the Secret instead.
     let uses_default = !request.options.reads_secrets || request.options.subject.storage.is_some();
     let file = find(Some(storage)).or_else(|| find(None).filter(|_| uses_default))?;
     Some(format!(

@@ -7,8 +7,9 @@ use crate::next_step::diagnose::{DiagnoseRun, ProbeChoices};
 use crate::next_step::{FlagOrder, Invocation};
 use crate::s3::{S3Location, TlsTrust};
 
-/// Only a diagnosis of a live cluster leads straight to a pull options. A log may belong to another
-/// repository than the one in the working directory.
+/// Returns the settings for the suggested command. That command opens a pull request only after the
+/// diagnosis of a live cluster, because a log may belong to another repository than the one in the
+/// working directory.
 pub(super) fn invocation(options: &DiagnosisOptions, is_on_forge: bool) -> Invocation<'_> {
     let mut invocation = options.repository.invocation(FlagOrder::Diagnosis);
     if options.live.is_some() {

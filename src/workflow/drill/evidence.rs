@@ -70,7 +70,8 @@ impl DrilledCluster<'_> {
         let evidence = checker.collect_evidence(self.storages(namespace, &source), &source.backup);
         let plan = DrillPlan::new(source, &evidence)?;
 
-        // This follows the listings, because the response to a HEAD request explains no error.
+        // Test `HeadBucket` only after the listings. The response to a HEAD request has no body, so
+        // only a listing can explain an error.
         let storages = self.storages(namespace, &plan.source);
         plan.check_buckets(|storage, name| {
             let bucket = checker.open(storages, storage, name);
@@ -111,7 +112,8 @@ impl DrilledCluster<'_> {
         Ok(declared.hide_in_copy(copy, &live, self.scope.settings)?)
     }
 
-    /// Never fails, because a read that keeps failing must not keep the copy alive.
+    /// Finds the cause of a failed restore. This never returns an error, because a read that keeps
+    /// failing must not keep the restored copy from being deleted.
     pub(super) fn diagnose(
         &self,
         namespace: &mut DrillNamespace<'_>,

@@ -24,8 +24,8 @@ pub(crate) use scope::DrillRequest;
 const FIRST_PAUSE: Duration = Duration::from_secs(1);
 const MAX_PAUSE: Duration = Duration::from_secs(15);
 
-/// With `request.waits`, it continues until no drill runs, which the drill's own timeout ensures.
-/// `on_progress` then receives the awaited events.
+/// Takes the due steps on every site. With `request.waits`, repeats that until no drill is running,
+/// and passes the awaited events to `on_progress`. The drill's own timeout limits this wait.
 pub(crate) fn run(
     request: &DrillRequest,
     now: Timestamp,

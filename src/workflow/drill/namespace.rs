@@ -16,6 +16,7 @@ use crate::model::object::{Object, ObjectId, PXC_GROUP, PXC_KIND, RESTORE_KIND};
 use crate::state::Sites;
 use crate::state::sites::Connection;
 
+/// How long to wait for the object of another run to appear, after a creation was rejected.
 const RACE_DELAY: Duration = Duration::from_secs(1);
 const LOG_LINES: u64 = 2000;
 const LOG_BYTES: usize = 1 << 20;
@@ -114,7 +115,9 @@ impl<'a> DrillNamespace<'a> {
             Err(error) => return Err(error),
         };
 
-        // A quota for one object rejects the loser of a race, even before the winner's is stored.
+        // The namespace's quota allows only one cluster. So if two runs race, the loser is rejected
+        // even before the winner's object is stored. Wait briefly, and then check whether the
+        // object exists.
         std::thread::sleep(RACE_DELAY);
         let request = ListRequest::in_namespace(&id.group, "v1", &id.kind, self.name);
         let existing = self.client().list(&request)?;
@@ -138,7 +141,8 @@ impl<'a> DrillNamespace<'a> {
         unless_outdated(self.client().patch(&id, &records.to_patch(cluster, record)))
     }
 
-    /// Leaves an object that has changed since it was read to the next decision.
+    /// Deletes an object of a drill. If the object has changed since it was read, it stays, and the
+    /// next step decides about it again.
     pub(super) fn remove(&mut self, removal: &Removal) -> Result<(), Failure> {
         if let Some(patch) = &removal.release {
             unless_outdated(self.client().patch(&removal.id, patch))?;
@@ -163,7 +167,8 @@ impl<'a> DrillNamespace<'a> {
 }
 
 pub(super) fn request_failure(error: RequestError) -> Failure {
-    // Granting the missing right could let another account read the restored data.
+    // Replace the error's own hint. If the user granted the missing right to another account, that
+    // account could read the restored data.
     if error.reason == ErrorReason::Forbidden {
         return external(error.message).hint("use the account `leeward-drill`, and check that the output of `rbac` has set it up for `drill.namespace`");
     }

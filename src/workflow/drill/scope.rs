@@ -76,7 +76,7 @@ impl<'a> Scope<'a> {
         let mut requested = None;
         if let Some(name) = &request.cluster {
             let name = &deployment.update_selector(name);
-            // `--context` chooses among namesakes.
+            // If several clusters have this name, `--context` selects the one on its site.
             let mut on_site = declared.clone();
             on_site.retain(|cluster| config.conflicting_context(&cluster.id, context).is_none());
             let has_match = on_site

@@ -17,7 +17,7 @@ use crate::model::observed::Meta;
 use crate::report::drill::{ClusterDrill, DrillError, DrillState, RunningDrill, SiteDrill};
 use crate::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
 
-/// Ends a round whose writes something keeps undoing.
+/// The most steps in one round. This ends the round if something keeps undoing its writes.
 const MAX_STEPS: usize = 20;
 
 #[derive(Clone)]
@@ -78,7 +78,8 @@ impl<'a> SiteRun<'a> {
         let mut namespace =
             DrillNamespace::connect(workspace.sites(), &self.site.access, &settings.namespace)?;
 
-        // The set-up creates no account on a site without drills.
+        // On a site without drills, a denied read is only a warning, because the set-up creates no
+        // account there.
         if self.site.clusters.is_empty() && namespace.is_denied() {
             self.report.warning = Some(format!(
                 "access to namespace `{}` was denied, so it was not checked for a leftover copy",

@@ -39,7 +39,9 @@ pub(super) fn find(file: Option<&Path>, scope: &KeyScope) -> anyhow::Result<Opti
 pub(super) fn find_listed(scope: &mut KeyScope) -> Result<S3Credentials, Failure> {
     check_authentic(scope)?;
 
-    // Credentials for a short name must not go to whichever namespace has a Service of that name.
+    // If no entry names the Service with its namespace, look it up as written, and stop adding the
+    // cluster's namespace to the address. Otherwise the credentials for a short name would go to
+    // whichever namespace has a Service of that name.
     if find_in_environment(&scope.server().endpoint)?.is_none() {
         scope.namespace = None;
         for location in &mut scope.locations {

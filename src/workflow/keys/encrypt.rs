@@ -88,7 +88,8 @@ impl Encryptor<'_> {
                 let mut kubeseal = Command::new("kubeseal");
                 kubeseal.args(["--format", if is_json { "json" } else { "yaml" }]);
                 kubeseal.args(flags).arg("--merge-into").arg(&copy);
-                // These would apply one site's certificate or scope to every file.
+                // Remove the variables that would apply one site's certificate or scope to every
+                // file.
                 kubeseal
                     .env_remove("SEALED_SECRETS_CERT")
                     .env_remove("SEALED_SECRETS_SCOPE");
@@ -179,7 +180,8 @@ impl Encryptor<'_> {
             if updated == original || !updated.contains(field) {
                 return Err(external(format!("the encrypted file has no new `{field}`")));
             }
-            // An access key can be a word that the file has anyway, such as the name of the Secret.
+            // Look only for new occurrences of the plain value. An access key can be a word that
+            // the file already has, such as the name of the Secret.
             let is_added =
                 |form: &str| updated.matches(form).count() > original.matches(form).count();
             if is_added(text) || is_added(&STANDARD.encode(text)) {

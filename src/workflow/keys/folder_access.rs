@@ -142,7 +142,8 @@ impl KeyContext<'_> {
             return Ok(Vec::new());
         }
 
-        // A key that fails on the storages may be meant for something else.
+        // Do not widen the policy of a key that fails on the storages themselves, because the key
+        // may be meant for something else.
         if !storage_tests().all(FolderTest::has_passed) {
             return Ok(Vec::new());
         }
@@ -173,7 +174,8 @@ impl KeyContext<'_> {
     ) -> anyhow::Result<Vec<String>> {
         let mut notes = Vec::new();
 
-        // The test after the first pass shows where `HeadBucket` still fails.
+        // Grant the narrow policy first. The test after that shows where `HeadBucket` still fails,
+        // and only those folders get the wider policy.
         for kind in [PolicyKind::Narrow, PolicyKind::OldMinio] {
             let locations: Vec<S3Location> = tests
                 .iter()

@@ -28,8 +28,8 @@ impl KeyContext<'_> {
 
     /// Creates `key` again with a wider policy if `tests` show an older MinIO, and updates them.
     ///
-    /// Unlike an update, this needs no admin right. But the key is missing for a moment, so this run
-    /// must have registered it.
+    /// Unlike updating the policy, recreating the key needs no admin right. But the key is missing
+    /// for a moment, so call this only for a key that this run has registered.
     pub(super) fn widen_new_key(
         &self,
         key: &S3Credentials,

@@ -99,7 +99,8 @@ impl KeyContext<'_> {
             .collect()
     }
 
-    /// A Service does not count, because each site has its own.
+    /// Returns whether the cluster has a storage at the address that this run contacts. A Service
+    /// does not count, because the same name is another server on each site.
     fn uses_contacted_address(&self, cluster: &Cluster) -> bool {
         cluster.backup.storages.values().any(|storage| {
             self.is_at_contacted_address(storage) && !cluster.server_of(storage).depends_on_site()

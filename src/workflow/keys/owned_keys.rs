@@ -107,7 +107,8 @@ impl<'a> OwnedKeys<'a> {
         let digest = digest_of(workspace, remote, &self.endpoint)?;
         let mut unused = list_removable(&self.keys, &digest, self.now);
 
-        // This finds the key in use and its predecessors, without a request.
+        // Search the local history first. That rules out the key in use and its predecessors
+        // without a fetch.
         let repository = workspace.repository()?;
         let mut tips = vec![workspace.base()?.revision.commit.clone()];
         tips.extend((repository.leeward_branches()?.into_iter()).map(|(_, tip)| tip));

@@ -23,7 +23,7 @@ impl KeyReplacement {
     ) -> anyhow::Result<KeyRehearsal> {
         let mut scope = self.resolve_scope(git)?;
         let key = random_key::generate()?;
-        // This request is not signed, so any key will do.
+        // Find out whether the server is a MinIO. That request is not signed, so any key will do.
         match MinioAdmin::connect_via(
             workspace.forwards(),
             scope.server(),
@@ -61,7 +61,8 @@ impl KeyReplacement {
 }
 
 impl Rotation<'_> {
-    /// Creates, tests and deletes a key. Its origin lets `advance` delete it if this run cannot.
+    /// Creates, tests and deletes a key. The key's description on the server records its origin, so
+    /// `advance` can delete the key later if this run fails to.
     fn try_key(&self, key: &S3Credentials) -> anyhow::Result<()> {
         let context = self.context;
         let repository = self.workspace.repository()?;

@@ -57,7 +57,7 @@ pub(super) fn fetch_base(
 
 pub(super) struct Rotation<'a> {
     pub(super) context: &'a KeyContext<'a>,
-    /// Its base is the fetched one.
+    /// A workspace whose base is the fetched branch of the remote.
     pub(super) workspace: &'a Workspace,
     pub(super) git: &'a KeyUsers<'a>,
     pub(super) options: &'a RotationOptions,
@@ -227,7 +227,7 @@ impl Rotation<'_> {
 
     fn list_findings(&self, outcome: &KeyOutcome) -> ClusterFindings {
         let mut caveats: Vec<String> = self.context.describe_missed_folders().collect();
-        // Nobody sees the report of an unattended run.
+        // Nobody sees the report of an unattended run, so put its warnings into the pull request.
         if self.context.settings.is_unattended {
             caveats.extend_from_slice(&outcome.report.warnings);
         }
@@ -288,7 +288,8 @@ impl Rotation<'_> {
                 .map(|cluster| cluster.id.to_string())
                 .collect();
         } else {
-            // The planner finds a storage of another name only in clusters that it selects itself.
+            // Some clusters use another name for the storage. The planner finds such a storage only
+            // in clusters that it selects itself, so select all clusters and exclude the others.
             let others = self
                 .git
                 .declared
@@ -367,7 +368,8 @@ pub(super) fn list_encrypted_files(
     Ok(files)
 }
 
-/// The flags that the planner suggests belong to `propose`, unless they ask for a MinIO admin.
+/// Turns a hint that has only flags into a whole `propose` command, because the planner suggests
+/// flags of that command. The exception is `--admin-credentials`, which belongs to `key`.
 fn complete_hint(failure: Failure, propose: &SuggestedCommand) -> Failure {
     match failure.hint.clone() {
         Some(Hint::Flags(flags)) if !flags.has_flag(Flag::ADMIN_CREDENTIALS) => {

@@ -79,7 +79,8 @@ impl KeyScope {
             .zip(0..)
             .collect();
 
-        // The storages of a group always have the same key. Each is a "reader" of a shared Secret.
+        // All storages of a group read a shared Secret, so they always have the same key. The code
+        // below calls each of them a `reader`.
         for group in find_groups(&git.sources, &git.declared.clusters, &selected) {
             let (on_same_server, on_other_servers): (Vec<_>, Vec<_>) =
                 group.into_iter().partition(|reader| {

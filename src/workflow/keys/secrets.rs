@@ -65,7 +65,7 @@ impl OldKeys {
     }
 
     fn add(&mut self, access_key: &str) {
-        // The value becomes a line of the key file.
+        // The value becomes a line of the key file, so it must not be empty or contain whitespace.
         if access_key.is_empty() || access_key.contains(char::is_whitespace) {
             self.notes
                 .push("an old key is not known: its Secret holds no valid access key".to_owned());

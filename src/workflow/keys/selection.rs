@@ -89,7 +89,8 @@ fn check_contexts(workspace: &Workspace, settings: &KeySettings) -> anyhow::Resu
     Ok(())
 }
 
-/// `--revoke` covers all clusters of a server, so it takes no `--cluster`.
+/// Replaces a hint that suggests `--cluster` for `--revoke`. That action covers all clusters of a
+/// server, so it does not accept the flag.
 fn adapt_hint(failure: Failure, action: KeyAction) -> Failure {
     if action == KeyAction::Revoke && suggests(failure.hint.as_ref(), Flag::CLUSTER) {
         return failure.hint("add `--context NAME`, which leeward.yaml must give to its clusters; for two servers of one site, disable the key with mc");

@@ -23,7 +23,8 @@ use crate::state::Workspace;
 use crate::state::deployment::{ClusterSet, apply_flux_changes};
 
 pub(crate) struct KeyUsers<'a> {
-    /// With the values that their sites have for the variables in a storage's location.
+    /// The clusters in Git. Variables in a storage's location have the values from the cluster's
+    /// site.
     pub(super) declared: Cow<'a, ClusterSet>,
     /// Why the site of a cluster with such variables was not read.
     unresolved: BTreeMap<ClusterId, Failure>,

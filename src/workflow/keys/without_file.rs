@@ -105,7 +105,8 @@ impl Rotation<'_> {
         let context = self.context;
         let origin = self.key_origin(remote)?;
         let key = random_key::generate()?;
-        // A missing program or a refused plan must not leave a key behind.
+        // Encrypt and plan before the key is registered, so that a missing program or a refused
+        // plan leaves no key on the server.
         let proposed = self.prepare(&key, deliveries, true)?;
         let outcome = context.register_and_test(&key, &origin)?;
         if outcome.report.works != Some(true) {
@@ -116,7 +117,8 @@ impl Rotation<'_> {
         if result.is_ok() {
             return result;
         }
-        // Unless another key has the branch, the push may have arrived, and this key has to stay.
+        // Publishing has failed. Delete this key only if a branch proposes another key instead.
+        // Otherwise the push may have arrived despite the error, and the key has to stay.
         let records = self.list_proposed_keys()?;
         if records.is_empty() || records.contains(&proposed.record) {
             return result;
@@ -133,8 +135,9 @@ impl Rotation<'_> {
         Ok(outcome)
     }
 
-    /// Publishes the key that a branch already has in `files`, if it is among the admin's active keys.
-    /// The planner refuses to compete with any other one.
+    /// Publishes the key that an unmerged branch already has in `files`, if it is among the admin's
+    /// active keys. Otherwise returns `None`. If a branch proposes any other key, the planner
+    /// refuses a second rotation.
     fn continue_proposal(
         &self,
         owned: &OwnedKeys<'_>,

@@ -25,7 +25,8 @@ pub(super) struct BackupReader<'a> {
     head: &'a Deployment,
     /// The records of the incidents for which leeward has proposed the change.
     pub(super) incidents: Vec<Incident>,
-    /// This builds every root with a cluster, so it waits until a change needs it.
+    /// The other clusters of the repository. Finding them builds every root with a cluster, so that
+    /// happens only once a change needs them.
     neighbours: OnceCell<anyhow::Result<BeforeAndAfter<Neighbours>>>,
 }
 
@@ -65,7 +66,7 @@ impl<'a> BackupReader<'a> {
             after: declared(self.head, after),
         };
 
-        // An upgrade in the same change replaces the live CRDs.
+        // Use the live CRDs, unless the same change upgrades the operator and so replaces them.
         if !live_crds.is_empty() && operator.before == operator.after {
             operator.before.crds = live_crds.clone();
             operator.after.crds = live_crds.clone();

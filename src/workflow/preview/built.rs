@@ -117,8 +117,9 @@ impl BuiltChanges {
     }
 }
 
-/// Gives the objects the namespace of an owner that Git does not settle, and then removes that
-/// owner, because no live object can be found by its name.
+/// Handles an Application that an `ApplicationSet` generates, and that leeward cannot fully resolve
+/// from Git. Moves the objects into its destination namespace if that is known. Then removes it as
+/// the owner, because no live object can be found by its name.
 fn drop_unsettled_owner(change: &mut ChangedRoot) {
     let before = change.owner_before.take();
     let after = change.root.owner.take().map(|owner| owner.manifest);

@@ -43,9 +43,11 @@ pub(super) struct DiscoveredChanges {
     values: Vec<ChangedRoot>,
     /// The roots whose owners name a folder that the head lacks, each with its error.
     missing_folders: Vec<(RepoPath, anyhow::Error)>,
-    /// The names of the owners that have a warning because they leave their roots.
+    /// The names of the owners that stop deploying their root without moving to another one. They
+    /// already have a warning.
     leaving_owners: BTreeSet<String>,
-    /// Whether an owner that could not be followed may deploy a changed file.
+    /// Whether a changed file may be deployed by an owner for which leeward cannot tell what it
+    /// deploys.
     has_unsure_file: bool,
     findings: Vec<Finding>,
 }

@@ -1,5 +1,5 @@
-//! Reads the Applications of the `ApplicationSet` objects that Git does not settle, from the API
-//! servers of a preview.
+//! Reads generated Applications from the API servers of a preview. This is needed for an
+//! *unsettled* `ApplicationSet`: one whose Applications leeward cannot fully resolve from Git.
 //!
 //! The status of a set names its Applications, so no right to list them is needed.
 

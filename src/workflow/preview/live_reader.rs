@@ -268,7 +268,8 @@ impl LiveReader {
             return findings;
         }
 
-        // The search for the operator takes more builds, so it waits for a finding.
+        // Finding the operator's version in Git takes more builds. So do that only after the first
+        // pass has found something, and then check again.
         let operator = |id: &ObjectId| {
             head.operator_version(&ClusterId {
                 root: change.root.path.clone(),

@@ -205,7 +205,8 @@ pub(crate) fn execute(
     })
 }
 
-/// Returns a report too, so that the comment of an earlier run does not stay.
+/// Returns the outcome for a branch that cannot be merged. It has a report as well as the failure,
+/// so that the comment of an earlier run is replaced.
 fn report_conflict(
     revisions: &Revisions,
     request: &PreviewRequest,

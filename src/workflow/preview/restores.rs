@@ -123,7 +123,8 @@ impl RestoreReader<'_> {
         options: &LiveOptions,
         live: &LiveData,
     ) -> RestoreEvidence {
-        // The checks list a version that stays unknown as not checked.
+        // The operator's version may remain unknown below. The checks then report it as not
+        // checked.
         let root = restore
             .declared_cluster
             .as_ref()
@@ -244,7 +245,8 @@ fn read_bucket(
         pitr: PitrSpec::default(),
     };
     let cluster = ClusterStorages::detached(client, namespace, &spec, versions);
-    // The checker has to connect exactly as the storage that was compared above.
+    // Give the Backup the connection settings that `is_live` has accepted above, so that the
+    // checker cannot send the key anywhere else.
     let mut backup = location.backup.clone();
     backup.s3 = location.storage.value["s3"].clone();
     backup.verifies_tls = Some(location.storage.verifies_tls());
@@ -262,7 +264,8 @@ fn read_bucket(
     })
 }
 
-/// An unmerged change must not direct a key to a server of its own choice.
+/// Returns whether a live storage has the same connection and Secret as `storage`. An unmerged
+/// change must not direct a key to a server of its own choice.
 fn is_live(storage: &Storage, location: &BackupLocation) -> bool {
     location.live_storages.iter().any(|live| {
         live.has_same_connection(storage)

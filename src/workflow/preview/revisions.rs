@@ -163,8 +163,9 @@ fn same_branch_error(repository: &Repository, branch: &str) -> Failure {
 /// Returns the load restrictor that `leeward.yaml` sets for both revisions, and a warning if the file
 /// is invalid after the change.
 ///
-/// The setting describes the controller, so it also holds for the base of the change that adds it.
-/// An invalid file keeps the base's setting, so that working roots are not blamed for it.
+/// The setting describes how the controller builds, so it also applies to the base if the change
+/// only now adds it. If the file is invalid after the change, the base's setting applies, so that
+/// working roots are not reported as broken.
 pub(super) fn read_head_config(
     repository: &Repository,
     revisions: &Revisions,

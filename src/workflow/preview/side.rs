@@ -79,7 +79,7 @@ impl Side {
         let tree = deployment.tree()?;
         let mut roots = BTreeMap::new();
         let mut inputs = BTreeMap::new();
-        // This comes first, because it also finds the deployers.
+        // Read the inventory first, because building it also finds the deployers.
         let unmanaged = deployment.inventory()?.unmanaged.clone();
         let mut deployers = deployment.deployers()?.clone();
         for mut root in std::mem::take(&mut deployers.roots) {
@@ -108,7 +108,8 @@ impl Side {
         })
     }
 
-    /// Removes the roots whose owners the other revision shows to be left out of their site.
+    /// Removes the roots that the other revision shows to be dormant. A root is dormant if it has
+    /// owners, but the kustomizations of their sites leave them all out.
     pub(super) fn align_dormant_roots(&mut self, other: &Self) {
         let is_kept = |path: &RepoPath| !self.deployers.is_dormant_in(path, &other.deployers);
         self.roots.retain(|path, _| is_kept(path));
@@ -226,7 +227,8 @@ impl Side {
     /// Returns the files that the settings of the root's owner add to its build.
     pub(super) fn list_added_inputs(&self, root: &Root) -> anyhow::Result<BTreeSet<RepoPath>> {
         let tree = self.deployment.tree()?;
-        // The build reports a file of overrides that is invalid, so the whole folder counts.
+        // If a file of overrides is invalid, count the whole folder as an input. The build then
+        // reports the error.
         Ok(BuildSettings::of_root(&tree, root).map_or_else(
             |_| BTreeSet::from([root.path.clone()]),
             |settings| settings.list_inputs(&tree),
@@ -371,7 +373,8 @@ fn require_kustomization(tree: &Tree<'_>, root: &Root) -> anyhow::Result<()> {
     let Some(owner) = root.find_owner_requiring_kustomization() else {
         return Ok(());
     };
-    // The settings may be those of another source of the Application.
+    // The Application's `kustomize` settings may belong to another of its sources, so fail only if
+    // this root has settings of its own.
     if !root.is_plain() || BuildSettings::of_root(tree, root)?.is_empty() {
         return Ok(());
     }

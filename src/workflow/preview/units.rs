@@ -15,7 +15,8 @@ use crate::preview::changed_roots::{OwnerPair, pair_owners};
 pub(super) enum Certainty {
     /// Git has its owner, or it has a database cluster.
     Deployed,
-    /// An `ApplicationSet` generates its owner, which Git does not settle for this reason.
+    /// An `ApplicationSet` generates its owner. The string says why leeward cannot fully resolve
+    /// that owner from Git.
     Generated(String),
     /// No known owner builds it.
     Unowned,
@@ -94,8 +95,9 @@ impl<'a> RootOwners<'a> {
     }
 }
 
-/// If the parent of an owner builds in only one revision, uses the owner of that revision for both. In
-/// the other one, discovery has read it without the parent's patches, and no controller applies that.
+/// Handles an owner whose parent, the root that deploys the owner itself, builds in only one
+/// revision. The owner of that revision is then used for both. In the other revision, discovery has
+/// read the owner without the parent's patches, and no controller would apply it like that.
 fn ignore_unbuilt_side(pair: &mut OwnerPair<'_>, base: &Side, head: &Side, builder: &Builder) {
     let (Some(old), Some(new)) = (pair.before, pair.after) else {
         return;
@@ -127,7 +129,8 @@ fn find_stranding(
         .find_stranding(old, &base.deployers)
         .or_else(|| {
             let parents = base.deployers.list_parent_roots(old);
-            // A remote that cannot be fetched can hide a mistake.
+            // A parent that fails because a remote cannot be fetched also counts as broken, because
+            // that error can hide a mistake in its files.
             let (broken, _) = head
                 .list_build_errors(parents, builder)
                 .find(|(path, error)| {
@@ -150,7 +153,7 @@ pub(super) fn list_units(
         let root = side.roots.get(path)?;
         match entry {
             Some(entry) => Some(root.with_only_owner(Some(&entry.owner))),
-            // Something that Git does not show deploys a root without any owner.
+            // If a root has no owner at all, assume that something outside Git deploys it.
             None => side.owners(path).is_empty().then(|| root.clone()),
         }
     };

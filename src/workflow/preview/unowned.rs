@@ -29,7 +29,8 @@ pub(super) struct UnownedChanges {
     /// The differences in files of Helm values.
     pub(super) values: Vec<ChangedRoot>,
     pub(super) findings: Vec<Finding>,
-    /// Whether an owner that could not be followed may deploy one of the files.
+    /// Whether one of the files may be deployed by an owner for which leeward cannot tell what it
+    /// deploys.
     pub(super) has_unsure_file: bool,
     /// The files that the fields above account for.
     pub(super) explained: BTreeSet<RepoPath>,
@@ -65,7 +66,9 @@ impl UnownedChanges {
                 }
                 UnownedFile::Unsure { source, reason } => {
                     let message = format!("{names} may be deployed: {reason}");
-                    // A file outside its source, such as a Component, can change other folders too.
+                    // A note is enough if all files are inside `source`, whose difference the
+                    // preview shows. A file outside it, such as a Component, can change other
+                    // folders too, so it gets a warning.
                     let is_shown = |source: &RepoPath| files.iter().all(|file| file.is_in(source));
                     let level = if source.as_ref().is_some_and(is_shown) {
                         Level::Note
@@ -105,8 +108,8 @@ impl UnownedChanges {
         Ok(changes)
     }
 
-    /// Adds a unit. A manifest that a folder loses shares one with a manifest that it gains, so that a
-    /// renamed file changes no object.
+    /// Adds a unit. If a folder loses one manifest and gains another, both go into one unit, so
+    /// that renaming a file changes no object.
     fn add_unit(&mut self, unit: Unit) {
         let is_counterpart = |other: &&mut Unit| {
             let has_one_side = |unit: &Unit| unit.before.is_none() || unit.after.is_none();

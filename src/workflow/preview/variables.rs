@@ -8,7 +8,7 @@ pub(super) fn accept_unset_variables(
     roots: &mut [RootPreview],
     head: &Deployment,
 ) -> anyhow::Result<()> {
-    // The search reads every manifest, so it waits for a warning.
+    // The search below reads every manifest, so skip it unless there is such a warning.
     if !roots.iter().any(RootPreview::is_build_refused) {
         return Ok(());
     }

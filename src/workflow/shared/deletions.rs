@@ -53,8 +53,9 @@ impl<'a> DeletionReader<'a> {
         }
     }
 
-    /// Reads the Restores of the site's other namespaces too, and returns whether that has succeeded.
-    /// The accounts of the jobs lack that right, so only the script asks for it.
+    /// Reads the Restores of the site's other namespaces too, and returns whether that has
+    /// succeeded. The accounts of the scheduled jobs lack that right, so only `--delete-script`
+    /// calls this.
     pub(crate) fn read_foreign_restores(&mut self) -> bool {
         let request = ListRequest {
             namespace: None,
@@ -70,12 +71,14 @@ impl<'a> DeletionReader<'a> {
         true
     }
 
-    /// Returns the reason why the Restores are unknown, which holds every Backup.
+    /// Returns the error if the Restores could not be listed. No Backup may be deleted in that
+    /// case.
     pub(crate) fn restore_error(&self) -> Option<&RequestError> {
         self.restores.as_ref().err()
     }
 
-    /// Decides on the Backups. Their buckets are read only if that can release one.
+    /// Decides which Backups may be deleted. Their buckets are read only if the result could allow
+    /// another deletion. `given_up` has the values of `--delete-script`.
     ///
     /// # Errors
     /// Refuses a value of `given_up` that selects nothing.
@@ -100,7 +103,8 @@ impl<'a> DeletionReader<'a> {
         Ok(review.decide())
     }
 
-    /// Decides on the binlogs that incidents have left, given that `plan` is carried out.
+    /// Decides which of the binlogs that incidents have left behind may be deleted, assuming that
+    /// `plan` is carried out.
     ///
     /// # Errors
     /// Fails if the other clusters of the repository cannot be listed.

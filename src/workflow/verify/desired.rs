@@ -138,7 +138,9 @@ fn find_cluster_object(
                 .is_none_or(|namespace| namespace == recorded.namespace)
     });
 
-    // A manifest in another namespace may only share its name with a cluster from Helm.
+    // Otherwise assume that the cluster has moved to another namespace, unless the root has Helm
+    // releases. The recorded cluster may then come from Helm, and the manifest may only share its
+    // name.
     let moved = candidates.first().filter(|_| root.releases.is_empty());
     in_namespace.or(moved).cloned()
 }

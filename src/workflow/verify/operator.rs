@@ -55,7 +55,8 @@ pub(super) fn read_secrets(
     detail: Option<ReadDetail>,
 ) -> Vec<ObservedSecret> {
     let mut secrets = Vec::new();
-    // Once the collector runs again, people may replace the key as they like.
+    // Require the incident's new key only in stage `protect`. Once the collector runs again, people
+    // may replace the key as they like.
     let new_key = change
         .incident
         .cause

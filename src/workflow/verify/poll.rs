@@ -65,7 +65,8 @@ pub(super) struct PollResult {
     pub(super) has_response: bool,
     /// Whether the rollout is waiting, although the controller may be ahead of the base.
     pub(super) may_be_ahead_of_base: bool,
-    /// Whether the remote has confirmed that. Only a fetch can then end the wait.
+    /// Whether the remote has confirmed that it has newer commits than the base. Only a fetch can
+    /// then end the wait.
     pub(super) is_base_outdated: bool,
 }
 
@@ -350,7 +351,8 @@ impl Poll<'_> {
         }
     }
 
-    /// Moves on to a newer or new backup while the followed one is damaged or a gap follows it.
+    /// While the followed backup is damaged, or the binlogs after it have a gap, switches to a
+    /// newer backup or creates one.
     fn replace_unusable(
         &self,
         reader: &mut PollReader<'_>,

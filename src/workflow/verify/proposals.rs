@@ -124,7 +124,8 @@ impl<'a> ProposalWatcher<'a> {
             return false;
         }
 
-        // `verify` also works without a remote, so an error only ends the asking.
+        // `verify` also works without a remote. So an error does not fail the run, and only keeps
+        // later calls from asking again.
         let remote = self
             .workspace
             .repository()

@@ -24,7 +24,9 @@ impl SharedReads {
     /// Reads many clusters and their controllers at once. The results age during the round, so they
     /// suit only polls that create nothing.
     pub(super) fn prefetch(&mut self, client: &KubeClient, mut clusters: Vec<&DesiredCluster>) {
-        // Any other controller is read after its cluster, which must then be recent.
+        // Prefetch only the clusters whose controller Git declares. Any other controller is found
+        // through the live cluster and read after it. A prefetched cluster could then be much older
+        // than the controller's status.
         clusters.retain(|desired| desired.root.owner.is_some());
 
         let mut reader = PollReader::new(client, "");

@@ -39,7 +39,7 @@ pub(super) struct Site<'a> {
     pub(super) workspace: &'a Workspace,
     pub(super) options: &'a PollOptions,
     pub(super) keys: &'a StorageKeys,
-    /// Its time is the start of the run.
+    /// How to check a stored backup. `check.now` is the start of the run.
     pub(super) check: CheckOptions,
     pub(super) access: &'a KubeOptions,
     pub(super) timer: PollTimer,

@@ -39,7 +39,8 @@ impl SiteWatch<'_, '_> {
             if let Some(message) = self.progress_message(&pending) {
                 on_progress(&message);
             }
-            // Several clusters rely on the pause alone, which keeps the number of watches small.
+            // Watch objects only if a single cluster is pending. With several, wait for the whole
+            // pause, which keeps the number of watches small.
             let watched = match pending.as_slice() {
                 [
                     PendingCluster {
@@ -65,6 +66,8 @@ impl SiteWatch<'_, '_> {
     fn poll_round(&mut self, client: &mut KubeClient, pending: &mut [PendingCluster]) {
         let (request, reader) = (self.request, self.reader);
         let state = Arc::clone(&self.site.state);
+        // Without fetches, waiting is futile if the remote already has newer commits than the base.
+        // Ask the remote about that at most once in each round.
         let would_wait_in_vain = !request.fetch && !request.timeout.is_zero();
         let mut is_base_outdated = None;
 

@@ -49,7 +49,8 @@ impl ChangePlanner<'_> {
         let diagnosed =
             Diagnosed::from_report(self.report, &self.subject.cluster.backup, may_write);
         let cause = diagnosed.describe_cause();
-        // The planner would give this cluster the folder of its namesake.
+        // Plan no change if a cluster on another site has the same name, because the planner would
+        // give this cluster the folder of the other one.
         if watched.namesake.is_some() {
             let progress = Progress::new(Reason::Diagnosis, cause);
             return (progress.hints(watched.source_hint()), None);
@@ -90,12 +91,13 @@ impl ChangePlanner<'_> {
         };
 
         for finding in planned.findings {
-            // Nobody approves this change, so a Secret that was not checked is a warning too.
+            // This change has no pull request in which an approver would see the findings. So
+            // report the warnings here, and treat a Secret that was not checked as a warning too.
             if finding.level == Level::Warn || finding.id == ids::SECRET_DECLARED {
                 log.findings.push(FindingReport::new(&Finding {
                     level: Level::Warn,
                     message: format!("{}: {}", watched.display_name(), finding.message),
-                    // `advance` lacks the flags of `plan`.
+                    // Drop a hint that suggests flags of `plan`, which `advance` lacks.
                     hint: finding.hint.filter(|hint| !matches!(hint, Hint::Flags(_))),
                     ..finding
                 }));
@@ -187,7 +189,7 @@ impl ChangePlanner<'_> {
             rescue: Some(RescueSpec {
                 action: self.incident.action,
                 storage: &self.incident.storage,
-                // Only a repair needs it, for the new value.
+                // Only a repair needs the diagnosis, which has the new value.
                 diagnosis: self.incident.action.is_in_place().then_some(self.report),
                 target: None,
             }),
@@ -200,7 +202,8 @@ impl ChangePlanner<'_> {
         request.selection.clusters = vec![self.watched.id.namespaced_name()];
         request.access = Some(self.watched.live.access.clone());
         request.target.name = target.cloned();
-        // The target decides between a failover and a buffer.
+        // Leave the action open for an outage, so that the planner derives it from the target: a
+        // failover or a buffer.
         request.incident.action.take_if(|action| action.is_outage());
         request.flags.plan_only = Arguments::new().switch(Flag::MANUAL);
         // The probes test the keys, so the planner needs none.

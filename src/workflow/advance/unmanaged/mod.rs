@@ -80,7 +80,7 @@ pub(super) fn watch(
         .map(|found| Subject::from_site(snapshot, found.watched, &found.cluster, found.backups))
         .collect();
     if !subjects.is_empty() {
-        // The new binding may borrow `subjects`, which the caller's observer outlives.
+        // Rebind `observer` to shorten its lifetime, so that it can borrow the local `subjects`.
         let mut observer = observer;
         let (decisions, _) = read_and_decide(&mut observer, &subjects);
         for ((found, subject), decision) in parsed.iter().zip(&subjects).zip(decisions) {
@@ -94,7 +94,9 @@ pub(super) fn watch(
     entries.sort_by(|a, b| a.name.cmp(&b.name));
     for entry in &entries {
         let verdict = match verdicts.remove(&(entry.context.clone(), entry.name.clone())) {
-            // Only the live object records a change by hand, so the controller does not know of it.
+            // The controller does not know about a recovery that was applied by hand, because only
+            // the live object records it. So override its verdict if the entry shows that a person
+            // has to act.
             Some(verdict)
                 if verdict.state == ProtectionState::Protected
                     && entry.state == AdvanceState::NeedsPerson =>
@@ -131,7 +133,8 @@ impl ParsedCluster<'_> {
         let snapshot = observer.snapshot;
         log.add_unchecked(&subject.name, decision.unchecked);
 
-        // Until the new storage has a backup, a diagnosis would blame the old one again.
+        // After a manual failover, ignore the decision until the new storage has a backup or shows
+        // symptoms of its own. A diagnosis would only blame the old storage again.
         let awaits_first_backup = self.find_untested_change().is_some()
             && !has_symptoms(
                 &watched.live.state,

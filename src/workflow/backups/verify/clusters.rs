@@ -41,7 +41,7 @@ pub(super) struct Selection {
 /// or else every cluster on one API server.
 ///
 /// Git does not show the name of a cluster from Terraform and the like, or from a broken file. If
-/// it has one, all other clusters of the sites are read too.
+/// the repository has such a source, all other live clusters of the sites are read too.
 pub(super) fn read(
     workspace: &Workspace,
     source: &LiveSource,
@@ -152,7 +152,8 @@ fn read_fleet(
     let ids = fleet.clusters().cloned().collect();
     let mut observations = workspace.sites().observe(fleet, &ids, flags)?;
 
-    // `--context` asks for one site, unless `leeward.yaml` says where the others are.
+    // With `--context`, leave out the clusters of other sites, unless `leeward.yaml` gives them a
+    // context of their own.
     observations.clusters.retain(|id, observation| {
         let is_left_out = flags.context.is_some()
             && fleet.config().own_context(id).is_none()

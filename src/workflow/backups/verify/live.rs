@@ -54,7 +54,9 @@ pub(super) fn verify(
         keep_storages(&mut clusters, &source.storages)?;
     }
 
-    // Variables that happen to be set are no obstacle if Secrets or cloud credentials apply.
+    // Keys from the environment may be meant for something else. If it is unclear which server they
+    // belong to, ignore them instead of failing, provided that Secrets or cloud credentials can be
+    // used.
     let can_ignore_given_keys =
         request.credentials_file.is_none() && (source.reads_secrets || has_role);
     let keys = match find_key_owners(request, source, &clusters) {
@@ -89,7 +91,8 @@ fn has_role_storage(selection: &Selection) -> bool {
 }
 
 fn refuse_without_keys(workspace: &Workspace) -> Failure {
-    // A `leeward.yaml` that cannot be read may have `readSecrets`.
+    // If `leeward.yaml` cannot be read, report that instead, because the file may set
+    // `readSecrets`.
     let unread_config = workspace.find_unread_config();
     if let Some(failure) = unread_config.as_ref().and_then(UnreadSource::failure) {
         return failure.clone();
@@ -169,7 +172,8 @@ fn find_key_owners(
         owners.extend(on_s3.map(|storage| (cluster, storage)));
     }
 
-    // The first storage on each server, if one is known.
+    // For each server, a description of the first storage on it for the error message, if any
+    // storage is known.
     let mut servers: BTreeMap<String, Option<String>> = (clusters.iter())
         .flat_map(|cluster| &cluster.declared_endpoints)
         .map(|endpoint| (endpoint.clone(), None))
@@ -293,7 +297,8 @@ fn verify_backup(
         }
     };
 
-    // A deep check can take hours, in which retention may also delete the backup.
+    // A deep check can take hours, so restart the client's time limit. Retention may also have
+    // deleted the backup in that time, which must not be reported as damage.
     client.restart_time_limit();
     if restorability.damage().is_some() && is_deleted(client, cluster, backup) {
         return Err(skipped(DELETING));

@@ -69,7 +69,8 @@ impl RestoreWriter<'_> {
         backups.reverse();
         backups.sort_by_key(|backup| Some(&backup.name) != best.map(|best| &best.name));
 
-        // Even without a restore the file is written, so that no earlier one stays in it.
+        // Write the file even if there is no restore, so that it does not keep one from an earlier
+        // run.
         let mut text =
             "# Restores of the complete backups in a bucket, made by `leeward backups`.\n\
                         # Apply only one restore. The others are commented out.\n"

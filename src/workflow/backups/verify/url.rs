@@ -406,7 +406,8 @@ fn verify_cluster(
     let verify_backup = |backup: &&ReadBackup| {
         let storage = url.label(&backup.folder);
         let path = format!("{storage}/{}", backup.name);
-        // A backup and its copy have the same name.
+        // A backup and its copy have the same name, so the report shows the whole path if a name is
+        // not unique.
         let is_unique = backups
             .iter()
             .filter(|other| other.name == backup.name)

@@ -185,7 +185,8 @@ fn read_dependent_objects(client: &KubeClient, snapshot: &mut ClusterSnapshot) {
         });
     }
 
-    // After a failed replay of binlogs, the cluster is ready.
+    // List the Restores even if the cluster is ready, because it is also ready after a Restore has
+    // failed to replay binlogs.
     if observed.cluster.is_some() {
         queries.push(ListQuery {
             description: "restores",

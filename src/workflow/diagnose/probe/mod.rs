@@ -87,7 +87,8 @@ pub(super) fn probe_declared_cluster(
     let cluster = declared.select_one(&subject.clusters)?;
     subject.clusters = vec![declared.selector(&cluster.id)];
 
-    // A probe of such an address would blame the text in Git.
+    // Refuse a storage whose endpoint or bucket still has a variable or a placeholder. The probe
+    // would fail, and would wrongly blame the setting in Git.
     let is_unknown = |storage: &&Storage| {
         let (bucket, _) = storage.bucket_and_prefix();
         storage.has_unresolved_endpoint() || bucket.contains(['$', '[', '<'])

@@ -22,8 +22,9 @@ pub(crate) struct InspectedBackup {
     pub(crate) data: Completeness,
     /// Whether the bucket has neither its chunks nor its manifest.
     pub(crate) is_absent: bool,
-    /// `None` if there is no backup for binlogs to continue: it is damaged or still uploading. The
-    /// error is the state of any binlogs.
+    /// The backup's position among the transactions. `None` if the backup is damaged or still
+    /// uploading, so that binlogs cannot continue it. If the position is unknown, the error is the
+    /// result to report for every binlog folder.
     pub(super) position: Option<Result<BackupPosition, Continuity>>,
     pub(super) started_at: Option<Timestamp>,
     pub(super) finished_at: Option<Timestamp>,
@@ -102,7 +103,8 @@ impl InspectedBackup {
             }
             Completeness::Damaged { .. } | Completeness::Uploading => None,
         };
-        // The time of the manifest is only an upper bound, because a copy has the time of copying.
+        // The manifest's modification time is only an upper bound for the end of the backup,
+        // because in a copied backup it is the time of copying.
         let uploaded_at = stored.manifest().and_then(|manifest| manifest.modified_at);
         let earliest_end = stored.manifest().and(started_at);
         Self {
@@ -206,6 +208,7 @@ fn read_end_time(
     Ok(recorded.filter(is_plausible))
 }
 
+/// Checks whether the backup is complete, to the depth that `options` selects.
 fn audit(
     reader: &ObjectReader<'_>,
     stored: &StoredBackup<'_>,

@@ -1,7 +1,8 @@
 //! Lists the binlogs of a folder from the newest one backwards, and only as far as they are needed.
 //!
-//! S3 lists only forwards, but the name of a binlog begins with its time. So a large folder is listed
-//! in periods, each of which ends where the previous one began.
+//! S3 lists only forwards, but the name of a binlog begins with its time. So a large folder is
+//! listed in periods, from the newest to the oldest. Each period ends where the previously listed
+//! one began.
 //!
 //! The operator never deletes binlogs, so a busy cluster has a million objects after a year. Time
 //! and memory should grow only with the binlogs since the oldest checked backup.

@@ -23,7 +23,8 @@ use crate::s3::Bucket;
 pub(crate) struct BinlogFolder {
     storage: String,
     is_active: bool,
-    /// The state that replaces a promised replay, because of the operator's version.
+    /// The result to report in place of a possible replay, if the operator's version may not replay
+    /// binlogs.
     restriction: Option<Continuity>,
     /// After an error, that error is the result of all later comparisons.
     reader: Result<FolderReader, Unchecked>,
@@ -33,6 +34,7 @@ struct FolderReader {
     bucket: Rc<Bucket>,
     folder: String,
     recoverer: Recoverer,
+    /// The start of the newest binlog that another cluster has written to this folder.
     shared_until: Option<Timestamp>,
     /// `None` before the first comparison.
     sets: Option<GtidSetReader>,
@@ -122,7 +124,8 @@ impl BinlogFolder {
         Some(comparison.restored_transactions())
     }
 
-    /// A backup without a position passes the state that follows from that.
+    /// Compares a backup with the binlogs. If the backup's position is unknown, `position` is the
+    /// result to report instead.
     pub(super) fn compare(
         &mut self,
         position: Result<&BackupPosition, &Continuity>,
@@ -146,7 +149,10 @@ impl BinlogFolder {
         }
     }
 
-    /// A doubt replaces only a promise. A certain obstacle also concerns the binlogs yet to come.
+    /// Applies the restriction from the operator's version. If that version is only unknown, the
+    /// restriction affects only a result that promises a replay. If the operator certainly cannot
+    /// replay, it affects any result of the active folder too, because future binlogs there are
+    /// just as unusable.
     fn restrict(&self, continuity: Continuity, restriction: &Continuity) -> Continuity {
         let is_certain = matches!(restriction, Continuity::Unusable { .. });
         if continuity.replay().is_some() || (self.is_active && is_certain) {
@@ -220,7 +226,8 @@ impl FolderReader {
                 end_time.unwrap_or(binlog.first_event_at)
             })),
             Err(error) if error.reason.is_outage() && !predicted.is_broken() => Err(error.into()),
-            // A later backup may not need this binlog, so the folder stays readable.
+            // Report the error for this backup only. Returning it would fail all later comparisons,
+            // although other backups may not need this binlog.
             Err(error) => Ok(predicted.without_replay(Continuity::NotChecked(error.into()))),
         }
     }

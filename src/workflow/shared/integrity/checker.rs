@@ -29,7 +29,8 @@ pub(crate) struct BackupChecker {
     options: CheckOptions,
     versions: RestoreVersions,
     has_read_versions: bool,
-    /// The state of all binlogs, unless a restore is known to run the recoverer.
+    /// The result to report for all binlogs if the operator's version may not replay them. `None`
+    /// if a restore is known to run the recoverer.
     replay_restriction: Option<Continuity>,
 
     created: Instant,
@@ -138,7 +139,8 @@ impl BackupChecker {
                 self.binlog_folders[&binlogs.storage].restored_transactions(position)
             }
             (Some(Ok(position)), Err(_)) => Some(position.executed.clone()),
-            // Without binlogs, nothing else would report this failed read.
+            // The backup's position could not be read. Mark the data as not checked, because
+            // nothing else would report that failure if there are no binlogs.
             (Some(Err(unread)), _) if unread.reason.is_failure() => {
                 restorability.data = Completeness::NotChecked(unread.clone());
                 None

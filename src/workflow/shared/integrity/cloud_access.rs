@@ -52,7 +52,8 @@ fn is_live(cluster: ClusterStorages<'_>, storage: &Storage) -> Result<bool, Requ
     let list = |kind| {
         let request = ListRequest::in_namespace(PXC_GROUP, "v1", kind, cluster.namespace);
         match cluster.client.list(&request) {
-            // Older roles may list only Backups.
+            // Older RBAC roles may list only Backups, so treat a forbidden list of clusters as
+            // empty.
             Err(error) if kind == PXC_KIND && error.reason == ErrorReason::Forbidden => {
                 Ok(Vec::new())
             }

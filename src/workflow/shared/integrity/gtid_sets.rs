@@ -17,14 +17,16 @@ use crate::integrity::{
 use crate::model::live::{ErrorReason, RequestError};
 use crate::s3::{Bucket, ListQuery};
 
-/// Each further batch is as large as all earlier ones together, which keeps the total work linear.
+/// The number of GTID sets in the first batch. Each further batch is as large as all earlier ones
+/// together, which keeps the total work linear.
 const FIRST_BATCH: usize = 64;
 
 #[derive(Default)]
 pub(super) struct GtidSetReader {
     folder: String,
     pub(super) listing: BinlogListing,
-    /// It takes a listing of the whole folder, so it is `None` until it is needed.
+    /// The upload times of all binlogs. Reading them lists the whole folder, so this is `None`
+    /// until they are needed.
     upload_times: Option<UploadTimes>,
     /// The newest binlogs of the folder, newest first.
     pub(super) binlogs: Vec<Binlog>,

@@ -42,7 +42,8 @@ pub(crate) struct StorageKeys {
     /// The Secrets that are not read again.
     secrets: StorageSecrets,
     ca_pem: Option<Vec<u8>>,
-    /// No bucket is opened on these. Clones share them.
+    /// The servers that have timed out, on which no further bucket is opened. Clones share this
+    /// set.
     stalled: StalledServers,
 }
 

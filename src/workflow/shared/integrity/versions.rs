@@ -27,7 +27,8 @@ pub(super) fn read_cr_version(
     }
 }
 
-/// Returns the state of any binlogs of the cluster, unless a restore is known to run the recoverer.
+/// Returns the result to report for all binlogs of the cluster if its operator may not replay them.
+/// Returns `None` if a restore is known to run the recoverer.
 pub(super) fn read_replay_restriction(
     cluster: ClusterStorages<'_>,
     versions: RestoreVersions,
@@ -41,7 +42,8 @@ pub(super) fn read_replay_restriction(
         Err(error) => error,
     };
 
-    // A configured version is the way to do without the pods.
+    // The operator's pods could not be read, so fall back on the configured version. If there is
+    // none, add the read error to the message.
     let mut restriction = versions.replay_restriction();
     if let Some(Continuity::NotChecked(unchecked)) = &mut restriction {
         unchecked.reason = error.reason;

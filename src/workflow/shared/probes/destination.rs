@@ -16,7 +16,7 @@ use crate::state::sites::LiveCluster;
 /// The storages that one cluster would write to.
 pub(crate) struct DestinationTest<'a> {
     pub(crate) cluster: &'a Cluster,
-    /// Without it, only keys from a file are used.
+    /// The live cluster, whose Secrets have the keys. With `None`, only keys from a file are used.
     pub(crate) live: Option<&'a LiveCluster>,
     pub(crate) destinations: Vec<Destination<'a>>,
 }
@@ -69,7 +69,8 @@ impl DestinationTest<'_> {
             .zip(client.as_deref())
             .map(|(live, client)| live.storages(client));
         match prober.probe(cluster, &storage, false) {
-            // Messages quote Git, because a resolved setting may come from a Secret.
+            // Pass the storage as Git has it, because messages quote it and a resolved setting may
+            // come from a Secret.
             Ok(probed) => judge_target(
                 name,
                 destination.storage,

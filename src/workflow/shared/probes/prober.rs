@@ -104,7 +104,8 @@ impl Prober {
         };
         let mut log = send(&request)?;
 
-        // The pods have another identity, so this refusal must not count against the storage.
+        // If the storage rejects this machine's cloud credentials, probe again without a key. The
+        // pods have another identity, so that rejection must not count against the storage.
         if uses_cloud_credentials && diagnose_probe(&log).cause.is_credential_failure() {
             let message = format!(
                 "`{}` rejects the cloud credentials of this machine; the pods have their own",
@@ -176,7 +177,8 @@ impl Prober {
         let (server, site) = probed.location.endpoint.server_on_site();
         let id = (server, site, digest.to_vec());
 
-        // Decrypting a response takes 64 MiB, so the lock also keeps the requests in sequence.
+        // Hold the lock during the request, so that only one runs at a time. Decrypting a response
+        // takes 64 MiB of memory.
         let mut known = self
             .key_expiries
             .lock()

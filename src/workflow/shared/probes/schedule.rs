@@ -9,7 +9,8 @@ use crate::threads::parallel;
 
 /// The most servers that are waited for at the same time.
 const MAX_SERVERS: usize = 64;
-/// Each task keeps a few dozen sockets open, which exceeds the usual soft limit.
+/// The soft limit of open files to ask for. Each task keeps a few dozen sockets open, so all tasks
+/// together exceed the usual limit.
 const OPEN_FILES: u64 = 8192;
 
 /// Splits `items` into those that are the first to use a server, and the rest.
