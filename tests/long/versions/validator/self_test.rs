@@ -3,6 +3,7 @@
 
 use serde_json::{Value, json};
 
+use crate::versions::samples::minor_version;
 use crate::versions::samples::{ClusterCrd, VERSIONS, upstream_cluster};
 use crate::versions::validator::validate;
 
@@ -50,11 +51,15 @@ fn finds_the_fields_that_each_version_prunes() {
     let prefix = "/spec/backup/storages/minio-a/s3/prefix: pruned";
 
     // `retention` exists since 1.18, `caBundle` since 1.19 and `prefix` since 1.20.
-    let [up_to_1_17 @ .., v1_18, v1_19, v1_20] = errors;
-    assert_eq!(up_to_1_17, [[ca, retention, prefix]; 6]);
-    assert_eq!(v1_18, [ca, "", prefix]);
-    assert_eq!(v1_19, ["", "", prefix]);
-    assert_eq!(v1_20, ["", "", ""]);
+    for (version, errors) in VERSIONS.into_iter().zip(errors) {
+        let expected = match minor_version(version) {
+            ..=17 => [ca, retention, prefix],
+            18 => [ca, "", prefix],
+            19 => ["", "", prefix],
+            20.. => ["", "", ""],
+        };
+        assert_eq!(errors, expected, "{version}");
+    }
 }
 
 #[test_with::path(../shared/data/pxc-operator)]
