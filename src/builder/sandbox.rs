@@ -1,5 +1,6 @@
 //! Runs `kustomize`, `kubectl` or `helm` without the user's variables and configuration, and limits its
-//! time and output. Only the download of a chart has network access.
+//! time and output. Except for the download of a chart, it sets the variables of Git and of the proxy
+//! so that downloads fail.
 
 use std::ffi::OsString;
 use std::path::Path;

@@ -103,6 +103,7 @@ fn keep_clusters_with(clusters: &mut AllClusters, storage: &str) -> Result<(), F
     Ok(())
 }
 
+/// Returns one suggested command for each group of clusters that need the same recovery.
 fn suggest_recoveries(
     request: &DiagnoseRequest,
     shared: &SharedReads<'_>,
@@ -119,12 +120,11 @@ fn suggest_recoveries(
     let name_in_git = |id: &ClusterId| declared.map(|declared| declared.selector(id));
 
     let placed = live.place(declared.map_or(&[], |declared| &declared.clusters));
-    let mut keys = ServerKeys::default();
+    let mut labels = ServerLabels::default();
     let mut needs = Vec::new();
     for Visited { row, id, value } in results {
-        let Some((outcome, action_flags)) =
-            (value.as_ref()).and_then(|outcome| Some((outcome, outcome.action_flags.clone()?)))
-        else {
+        let Some(outcome) = value else { continue };
+        let Some(action_flags) = outcome.action_flags.clone() else {
             continue;
         };
         if id.is_none() && declared.is_some() {
@@ -140,7 +140,7 @@ fn suggest_recoveries(
             .report
             .failing_endpoint()
             .map(|endpoint| match in_git {
-                Some(cluster) => keys.insert(cluster, endpoint),
+                Some(cluster) => labels.insert(cluster, endpoint),
                 None => endpoint.to_owned(),
             });
         needs.extend(name.map(|cluster| RecoveryNeed {
@@ -152,25 +152,27 @@ fn suggest_recoveries(
     }
 
     let invocation = invocation(&request.options, shared.is_on_forge);
+    // If a root does not build, it is not known which other clusters use a server.
     let complete = declared.filter(|declared| declared.broken_roots.is_empty());
-    let endpoints = complete.map_or_default(|declared| index_servers(declared, &placed, &mut keys));
+    let endpoints =
+        complete.map_or_default(|declared| index_servers(declared, &placed, &mut labels));
     let groups = group_recoveries(&needs, &endpoints).into_iter();
     groups
         .map(|group| SuggestedRecovery {
             next: Some(invocation.recovery_command(&group.flags).into()),
             clusters: group.clusters,
-            endpoint: group.endpoint.as_deref().map(ServerKeys::endpoint),
+            endpoint: group.endpoint.as_deref().map(ServerLabels::endpoint),
             left_out: group.left_out,
         })
         .collect()
 }
 
-/// Gives each server one key of the form `ENDPOINT#NUMBER`, because the released [`group_recoveries`]
-/// compares strings.
+/// Gives each server a label of the form `ENDPOINT#NUMBER`. One endpoint can be a different server on
+/// each site, but the signature of [`group_recoveries`] is frozen and takes only strings.
 #[derive(Default)]
-struct ServerKeys(BTreeMap<ServerId, String>);
+struct ServerLabels(BTreeMap<ServerId, String>);
 
-impl ServerKeys {
+impl ServerLabels {
     fn insert(&mut self, cluster: &Cluster, endpoint: &str) -> String {
         let number = self.0.len();
         let entry = self.0.entry(cluster.server_at(endpoint));
@@ -179,22 +181,22 @@ impl ServerKeys {
             .clone()
     }
 
-    fn endpoint(key: &str) -> String {
-        key.split('#').next().unwrap_or_default().to_owned()
+    fn endpoint(label: &str) -> String {
+        label.split('#').next().unwrap_or_default().to_owned()
     }
 }
 
 fn index_servers(
     declared: &ClusterSet,
     placed: &BTreeMap<ClusterId, Cluster>,
-    keys: &mut ServerKeys,
+    labels: &mut ServerLabels,
 ) -> DeclaredEndpoints {
     let mut endpoints = DeclaredEndpoints::default();
     for cluster in placed.values() {
         let name = declared.display_name(&cluster.id);
         for storage in cluster.backup.storages.values() {
             let is_in_use = cluster.backup.uses(&storage.name);
-            let server = keys.insert(cluster, &storage.endpoint());
+            let server = labels.insert(cluster, &storage.endpoint());
             endpoints.add(&name, &storage.name, &server, is_in_use);
         }
     }

@@ -20,8 +20,9 @@ use crate::preview::{self, ReleaseChange, RootChange};
 /// The roots that change, with their objects in both revisions.
 #[derive(Default)]
 pub(super) struct BuiltChanges {
+    /// The changes whose site is known.
     pub(super) changed: Vec<ChangedRoot>,
-    /// The changes of which it is not known where they are applied.
+    /// The changes whose site is not known.
     pub(super) git_only: Vec<ChangedRoot>,
     pub(super) site_marks: Vec<SiteMarks>,
     /// The clusters that Helm releases create in the head revision.
@@ -34,7 +35,7 @@ pub(super) struct BuiltChanges {
 }
 
 impl BuiltChanges {
-    /// Adds a unit that builds in both revisions.
+    /// Adds a root that builds in both revisions, for one of its owners.
     pub(super) fn add(&mut self, unit: &Unit, built: RootChange, releases: Vec<ReleaseChange>) {
         let Unit { before, after, .. } = unit.clone();
         let Some(mut change) = ChangedRoot::new(before, after, built, releases) else {
@@ -55,6 +56,7 @@ impl BuiltChanges {
                 }
             }
         };
+        // Without a known owner, equal builds cannot be told apart, so keep only one.
         if changes.iter().all(|other| other.built != change.built) {
             changes.push(change);
         }

@@ -283,9 +283,9 @@ impl Incident {
         self.opened_at.parse().ok()
     }
 
-    /// Returns whether this incident replaces `earlier`. It does if it is a later incident of the
-    /// same cluster, and it redirects or edits a storage that `earlier` still uses, or if its
-    /// cleanup ends `earlier` too.
+    /// Returns whether this incident replaces `earlier`. It has to be a later incident of the same
+    /// cluster. In addition, it either redirects or edits a storage that `earlier` still uses, or
+    /// its cleanup ends `earlier` too.
     pub fn supersedes(&self, earlier: &Self) -> bool {
         // A planned move still uses its original storages until it has switched its schedules.
         let is_pending_move = earlier.action == Action::Move && !earlier.writes_to_target();
@@ -304,8 +304,8 @@ impl Incident {
             && (changes_used_storage || self.has_left_target_of(earlier))
     }
 
-    /// Returns whether this outage came before the cleanup of `earlier`, and both have failed back
-    /// from the same storage. Only the earlier overlay defines that storage, so they end together.
+    /// Returns whether this later outage has reused the target of `earlier`, and both are at stage
+    /// `failback`. Only the earlier overlay defines that storage, so one cleanup ends both.
     #[doc(hidden)]
     pub fn has_left_target_of(&self, earlier: &Self) -> bool {
         let has_failed_back =

@@ -46,7 +46,7 @@ pub struct StageRequest {
 /// The storages that count as affected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum StorageScope {
-    /// Every storage on the same endpoint.
+    /// Every storage on the same server. For a key rotation, only those with the same Secret.
     Endpoint,
     /// Only the selected storage.
     OnlyStorage,
@@ -90,9 +90,9 @@ pub struct PlanSubject {
     pub proof: BackupProof,
     /// For stages `resume` and `failback`: what is known about the next location of the binlogs.
     pub binlogs: BinlogEvidence,
-    /// The backups whose objects were checked, newest first: the proof of stage `resume` or
-    /// `failback`, or for stage `cleanup` the successful ones up to the first that is not defective.
-    /// A cleanup that waits for the deletion of successful Backups needs all of them, in any order.
+    /// The Backups whose data was checked in the bucket. For stages `resume` and `failback`, that
+    /// is the one in `proof`. For stage `cleanup`, they are the successful ones, from the newest
+    /// back to the first that has no known defect.
     pub inspected_backups: Vec<CheckedBackup>,
     /// The storages that failed in other open incidents.
     pub failed_storages: Vec<PriorStorageFailure>,

@@ -224,7 +224,8 @@ fn merge_steps(steps: Vec<PatchStep>) -> Vec<PatchStep> {
     merged
 }
 
-/// Turns planned changes into patch operations. Paths are relative to the backup spec.
+/// Turns planned changes into patch operations. Unless a method says otherwise, its paths are
+/// relative to the backup spec.
 struct PatchBuilder<'a> {
     /// The cluster as the patch will see it.
     cluster: &'a Cluster,
@@ -406,8 +407,9 @@ impl PatchBuilder<'_> {
     }
 
     /// Returns a test that Helm values lack a field. Without it, an `add` would silently replace
-    /// what the user writes there later.
+    /// what the user writes there later. `path` is a whole JSON pointer.
     fn test_absent(&self, path: &str) -> Option<PatchOperation> {
+        // Only Helm values have a location inside their document.
         self.cluster.backup_source.location()?;
         Some(PatchOperation {
             kind: OperationKind::Test,

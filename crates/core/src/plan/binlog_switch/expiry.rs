@@ -69,10 +69,13 @@ impl BinlogSwitch<'_> {
 
         // The original location has to continue the binlogs that it already has.
         let last_upload = evidence.location.cache().and_then(BinlogCache::updated_at);
+        // Without a recorded upload, use the time at which the location stopped receiving binlogs.
         last_upload.or(match self.merged.action {
-            // The binlogs kept their location until a failback paused them, or the move resumed.
+            // It received them until a failback paused the collector.
             Action::Rotate | Action::Repair => evidence.merged_at,
+            // It received them until stage `resume` was merged.
             Action::Move if self.merged.stage == Stage::Resume => evidence.merged_at,
+            // Assume that they stopped when the incident was opened.
             Action::Failover | Action::Buffer | Action::Move => self.merged.opening_time(),
         })
     }

@@ -72,7 +72,8 @@ pub(crate) fn predict(input: &ApplyInput<'_>) -> Prediction {
         };
     };
 
-    // leeward's dry run takes nothing over, so its result is predicted separately.
+    // Simulate two applies. That of Flux first takes over the fields of kubectl. leeward's own
+    // server-side dry run does not, so the second is the response to expect from the API server.
     let dry_run_ownership = FieldOwnership::from_managers(&managers, is_own_apply);
     let is_controller =
         |manager: &FieldManager| is_own_apply(manager) || (cleans_up && is_taken_over(manager));

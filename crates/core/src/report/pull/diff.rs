@@ -61,6 +61,7 @@ impl Diffs {
             other_diffs.push(((is_live, other.lines), label));
         }
 
+        // Clusters with equal diffs share one hunk.
         let diffs = backup_diffs.into_iter().chain(other_diffs);
         let mut hunks: Vec<Vec<String>> =
             group_by_ordered_key(diffs.filter(|((_, lines), _)| !lines.is_empty()))
@@ -92,8 +93,10 @@ impl Diffs {
                 .to_owned();
         }
 
-        let mut lines = self.hunks[..self.visible_count].join(&String::new());
+        let blank_line = String::new();
+        let mut lines = self.hunks[..self.visible_count].join(&blank_line);
         if self.visible_count == 0 {
+            // The first hunk alone is too long, so show its beginning.
             lines.extend_from_slice(&self.hunks[0][..MAX_FIRST_SCREEN_LINES]);
         }
         if self.visible_count < self.hunks.len() {
