@@ -130,7 +130,15 @@ fn start_with_movable_clock<'a>(
 fn create_restore(pxc: &PxcCluster<'_>, name: &str, backup: &str) {
     // The times of Backups and Restores have whole seconds.
     std::thread::sleep(std::time::Duration::from_secs(1));
-    let pitr = json!({"type": "latest", "backupSource": {"storageName": "minio-a-binlogs"}});
+    // Other tests share the API server. With a `storageName`, this Restore might read any folder of
+    // binlogs, so their deletion scripts would have to keep them all.
+    let cluster = pxc
+        .operator
+        .kubernetes
+        .get(&["pxc", CLUSTER, "-n", &pxc.namespace])
+        .unwrap();
+    let s3 = &cluster["spec"]["backup"]["storages"]["minio-a-binlogs"]["s3"];
+    let pitr = json!({"type": "latest", "backupSource": {"s3": s3}});
     let restore = json!({
         "apiVersion": "pxc.percona.com/v1",
         "kind": "PerconaXtraDBClusterRestore",
