@@ -72,6 +72,10 @@ check_failover() {
     check_contains 'the proposed branch adds the target' "$output" 'endpointUrl: https://minio.b.example:9000'
     check_contains 'the proposed branch moves the backups there' "$output" 'storageName: minio-b-daily'
     [[ $output != *'storageName: minio-a'* ]] || fail "the proposed branch still uses the failed storage: $output"
+
+    # As with diff, the exit code 1 means that something changes.
+    output=$(as_user leeward preview --repo "$repo" --base main --git-only 2>&1) || [ $? -eq 1 ] || fail "leeward did not preview the failover: $output"
+    check_contains 'the preview shows the move' "$output" 'storageName: minio-a → minio-b-daily'
 }
 
 # Prints the oldest glibc that the documentation promises.
