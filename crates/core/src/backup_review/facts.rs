@@ -8,7 +8,7 @@ use crate::model::live::{LiveData, RequestError};
 use crate::model::observed::BackupObject;
 use crate::preview::DeclaredSecrets;
 
-/// What a review knows besides the settings of the cluster.
+/// The input of a review, other than the cluster's settings.
 pub struct ReviewFacts<'a> {
     pub operator: BeforeAndAfter<OperatorInUse>,
     /// The cluster's Backups. `None` if they were not requested.

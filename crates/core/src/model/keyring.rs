@@ -17,8 +17,8 @@ const ENCRYPTION_OPTIONS: [&str; 6] = [
 /// The plugins that keep a keyring in a file.
 const FILE_PLUGINS: [&str; 2] = ["keyring_file.so", "keyring_encrypted_file.so"];
 
-/// What a cluster's settings show about its keyring. A later variant is more specific, so `max`
-/// combines two results.
+/// The keyring of a cluster, as far as its settings show it. A later variant is more specific, so
+/// `max` combines two results.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Keyring {
     /// No setting shows one, although a statement can still encrypt a table.

@@ -22,7 +22,7 @@ pub(crate) enum Purpose {
     ServerOption,
 }
 
-/// What a field contains, which decides when its live value is shown.
+/// The kind of value in a field. It decides when leeward shows the live value.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Content {
     /// A name or an address. It is hidden if it may come from a Secret.

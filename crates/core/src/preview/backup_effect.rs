@@ -3,7 +3,7 @@
 use crate::model::finding::{Finding, Level, ids};
 use crate::model::object::{BACKUP_KIND, ObjectId, PXC_KIND};
 
-/// What a finding means for backups or data. The most severe effect sorts first.
+/// The effect of a finding on backups or data. The most severe effect sorts first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum BackupEffect {
     DatabaseDeleted,

@@ -5,7 +5,8 @@ use serde_json::Value;
 use super::edit::Edit;
 use crate::model::path::RepoPath;
 
-/// What one Flux Kustomization, or one source of an Argo CD Application, adds to a build.
+/// The build settings, such as patches, of a Flux Kustomization or of one source of an Argo CD
+/// Application.
 #[doc(hidden)]
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct BuildSettings {

@@ -1,4 +1,4 @@
-//! What a guard sees of the plan for one cluster.
+//! The input of a guard: the plan for one cluster.
 
 use crate::model::backup::Storage;
 use crate::plan::desired::DesiredState;

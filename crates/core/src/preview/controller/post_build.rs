@@ -9,7 +9,7 @@ use crate::model::flux::FluxObject;
 use crate::model::substitution::Substitution;
 use crate::preview::diff::normalize::set_metadata;
 
-/// What Flux does to objects after the build, according to one commit.
+/// The changes that Flux makes to objects after the build, according to one commit.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub(crate) struct PostBuild {
     pub(super) substitution: Option<Substitution>,
