@@ -21,7 +21,8 @@ pub(super) fn to_output(
         failure,
         notes,
     } = outcome;
-    // A change by hand has no incident in Git, so each of its stages needs the flags again.
+    // Warn about flags that have no effect at this stage, unless the user has to apply the plan by
+    // hand. Such a plan records no incident in Git, so its later stages need the same flags again.
     if report.manual.is_empty() {
         let unused = warn_unused_flags(session.typed_flags(), report.action, report.stage);
         report.findings.extend(unused);
@@ -72,6 +73,8 @@ fn choose_steps(report: &PlanReport, session: &Session<'_>) -> Vec<UserStep> {
             state: pull.state.clone(),
         });
     match session.repeat() {
+        // The remote has a forge, but the branch has no pull request yet. Suggest the same command
+        // again. `Session::complete_steps` adds `--pr` to it.
         Some(command) if pull.is_none() && session.forge_flags().is_some() => {
             vec![UserStep::Run(command)]
         }
@@ -86,8 +89,8 @@ fn choose_steps(report: &PlanReport, session: &Session<'_>) -> Vec<UserStep> {
     }
 }
 
-/// Removes `--context` from `advance` and `verify` if the plan has clusters on another site, which
-/// they would leave out.
+/// Removes `--context` from the suggested `advance` and `verify` commands if the plan covers more
+/// than one site. With that flag, they would skip the clusters on the other sites.
 fn without_single_site(mut steps: Vec<UserStep>, report: &PlanReport) -> Vec<UserStep> {
     let contexts: BTreeSet<_> = report
         .clusters

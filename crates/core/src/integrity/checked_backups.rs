@@ -87,12 +87,17 @@ impl CheckedBackups {
         })
     }
 
-    /// Returns the `latestRestorableTime` of `backup`, unless a check replaces or refutes it.
+    /// Returns the `latestRestorableTime` that the operator reports for `backup`, if leeward has no
+    /// better information. Returns `None` if the operator refuses point-in-time recovery from this
+    /// backup, if leeward's own check of it gives the answer, or if the check of another backup
+    /// shows that the reported time cannot be reached.
     ///
     /// The operator takes that time from the newest binlog, and does not look for gaps before it.
     pub fn unchecked_restorable_time(&self, backup: &BackupObject) -> Option<Timestamp> {
         let reported = backup.latest_restorable_time?;
         let own_result = self.get(&backup.meta.name);
+        // The reported time does not apply if the operator refuses point-in-time recovery, or if
+        // the backup was checked and the result lists no binlogs.
         let is_settled = own_result.is_some_and(|result| {
             result.pitr_refused || (result.unchecked().is_none() && result.binlogs.is_empty())
         });

@@ -13,9 +13,11 @@ use crate::model::server_key::{KeyOrigin, ServerKey};
 /// pushed it to Git, or to have ended.
 const MIN_UNUSED_AGE: SignedDuration = SignedDuration::from_hours(1);
 
-/// Identifies the rotations that one base branch proposes for one endpoint. No input is secret.
+/// Returns the digest that marks the keys which leeward creates on `endpoint` for one repository
+/// and base branch. None of the arguments is secret.
 ///
-/// The keys of another repository or branch have another digest, even if they have the same owner.
+/// Keys that were created for another repository or branch have a different digest, even if they
+/// belong to the same MinIO user. So `list_removable` never returns them.
 pub fn rotation_digest(repository: &str, base_branch: &str, endpoint: &str) -> String {
     fingerprint([repository, base_branch, endpoint].join("\n").as_bytes())
 }

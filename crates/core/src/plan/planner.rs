@@ -34,8 +34,9 @@ pub fn plan(request: &StageRequest, subjects: Vec<PlanSubject>, others: &[Cluste
         .collect();
 
     if matches!(request.stage, Stage::Protect | Stage::Resume) {
-        // Warnings are about existing conflicts. They are irrelevant to a cluster that could not be
-        // planned, and to the first stage of a planned move, which only adds a storage.
+        // A conflict that refuses the plan is always reported. Other conflicts, such as those that
+        // existed before the plan, are left out in two cases: for a cluster that could not be
+        // planned, and in the first stage of a planned move, which only adds a storage.
         let only_adds_storage = request.action == Action::Move && request.stage == Stage::Protect;
         for PlanFinding {
             plan_index,
@@ -71,6 +72,8 @@ fn plan_cluster(request: &StageRequest, subject: PlanSubject) -> ClusterPlan {
         Err(refusal) => return ClusterPlan::refused(subject, refusal),
     };
 
+    // If the schedules come from a lower layer of Helm values, the overlay has to copy them in
+    // order to move one. In that case, the incident records a digest of the inherited schedules.
     let source = &subject.without_overlay.backup_source;
     let copies_schedules =
         source.inherits_schedules() && BackupChange::any_moves_schedule(&desired.changes);
@@ -119,8 +122,9 @@ fn find_changes_on_merge(
         return changes;
     }
 
-    // The comparison fails if something was removed, so fall back to the changes of the overlay.
-    // At cleanup, the base already has all of these except the removal of storages.
+    // `diff_on_merge` fails if the desired spec removes something from the current one. In that
+    // case, use the changes that the overlay makes. At stage cleanup, the base already contains all
+    // of those changes except the removal of storages, so only the removals are kept.
     let mut changes = desired.changes.clone();
     if stage == Stage::Cleanup {
         changes.retain(|change| matches!(change, BackupChange::RemoveStorage { .. }));

@@ -55,11 +55,14 @@ pub struct DeployedKinds {
     claimed_namespaces: BTreeSet<String>,
     /// The namespaces with the objects of Flux or Argo CD, which other repositories may share.
     controller_namespaces: BTreeSet<String>,
-    /// The roots whose controller only the live objects can name.
+    /// The roots for which Git does not name the Flux Kustomization or Argo CD Application. A
+    /// preview has to find it through the labels of the live objects.
     unowned_roots: BTreeSet<String>,
-    /// The `ApplicationSet` objects whose Applications only the API server can name.
+    /// The names of the `ApplicationSet` objects that leeward cannot fully expand from Git. A
+    /// preview has to read their Applications from the API server.
     #[serde(skip)]
     unsettled_sets: BTreeSet<String>,
+    /// The custom kinds whose resource name and scope are guessed, because Git has no CRD for them.
     assumed_kinds: BTreeSet<String>,
 }
 
@@ -79,7 +82,8 @@ impl DeployedKinds {
         self.add_object(id, &ResourceCatalog::default());
     }
 
-    /// Adds the built `objects` of a root where its controllers apply them, and those controllers.
+    /// Adds the built `objects` of a root, each in the namespace to which the root's owners apply
+    /// it. Also adds the Flux or Argo CD objects that a preview reads for those owners.
     #[doc(hidden)]
     pub fn add_root(&mut self, root: &Root, objects: &[Object], catalog: &ResourceCatalog) {
         if root.owner.is_none() && !objects.is_empty() {

@@ -15,7 +15,11 @@ use crate::render::yaml_edit::{YamlFile, apply_difference};
 use crate::state::changes::{FileChanges, read_with_changes};
 
 impl PermanentWriter<'_> {
-    /// Edits the values of a cluster in `path`, unless their lines cannot be edited.
+    /// Writes the changes of `plan` into the cluster's Helm values in the file at `path`, and adds
+    /// the edited file to `changes`.
+    ///
+    /// If the file cannot be edited, this method changes nothing. The caller sees that in `edits`,
+    /// and writes a patch instead.
     pub(super) fn edit_values(
         &self,
         plan: &ClusterPlan,
@@ -57,6 +61,8 @@ fn edit_document(bytes: &[u8], built: &Cluster, patch: &MergePatch) -> Option<Ve
         None => super::manifest::find_object(file.documents(), &source.object)?,
     };
 
+    // Returns a copy of the backup settings in a document. If the document has none, the closure
+    // first inserts an empty mapping for them.
     let settings = |document: &mut Value| {
         let settings = json_pointer::get_or_create(document, &source.json_pointer)?;
         if settings.is_null() {
@@ -66,6 +72,7 @@ fn edit_document(bytes: &[u8], built: &Cluster, patch: &MergePatch) -> Option<Ve
     };
     let before = settings(&mut location.expand(source.document()?).ok()?)?;
     let mut document = location.expand(file.documents().get(index)?).ok()?;
+    // This call only ensures that the mapping exists, so that it can be edited below.
     settings(&mut document)?;
 
     let target = document.pointer_mut(&source.json_pointer)?;

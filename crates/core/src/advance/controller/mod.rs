@@ -11,12 +11,15 @@
 //!
 //! 1. `verdict` lists its risks, and `grace` decides which of them may still pass by themselves.
 //! 2. `incidents` and `original` find the next step of each open incident.
-//! 3. `failure` and `protection` may replace that step, because working backups come first. `way_out`
-//!    chooses where the backups of a failed storage go, and `open_rescue` watches until the merge.
-//! 4. `alarms` fails the run for a risk that none of these steps will remove, and `direct_failover` for a
-//!    patched cluster without a backup. `deadline` fails it for any risk that lasts too long.
+//! 3. `failure` and `protection` may replace that step, because working backups come first.
+//!    `way_out` chooses where the backups of a failed storage go. While a rescue awaits approval,
+//!    `open_rescue` keeps checking the cluster, and finds out whether the rescue is still needed.
+//! 4. `alarms` fails the run if none of these steps will remove a risk. `direct_failover` fails it
+//!    if the cluster was failed over without Git, as with `plan --direct`, and has no backup on its
+//!    new storage yet. `deadline` fails it if any risk lasts too long.
 //!
-//! `fleet`, `exposure`, `batches` and `pull_requests` compare clusters.
+//! The modules `fleet`, `exposure`, `batches` and `pull_requests` make the decisions that depend on
+//! more than one cluster.
 //!
 //! `docs/reference/advance.md` states the guarantees that hold in every state. `tests/advance_model`
 //! checks them.
@@ -136,7 +139,9 @@ fn report_unread(cluster: &ObservedCluster<'_>) -> Result<Decision, Fact> {
     })
 }
 
-/// Returns whether the last commit that has had time to roll out lacks the cluster.
+/// Returns whether the cluster was added to Git so recently that Flux or Argo CD may not have
+/// created it yet. That is the case if the cluster is missing from the newest commit that is old
+/// enough to have been rolled out.
 fn is_new_in_git(cluster: &ObservedCluster<'_>) -> Result<bool, Fact> {
     let settled_spec = cluster
         .facts

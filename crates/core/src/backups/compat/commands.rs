@@ -42,10 +42,12 @@ pub struct BackupDeletion {
     /// The number of successful backups whose data stays in the storage.
     pub orphaned_count: usize,
     pub command: SuggestedCommand,
-    /// The commands that delete what `command` leaves.
+    /// Further commands that delete the data which `command` leaves in the storage. leeward always
+    /// leaves this list empty.
     #[doc(hidden)]
     pub data_commands: Vec<SuggestedCommand>,
-    /// Describes the times that no remaining backup restores, oldest first.
+    /// Describes the points in time to which the cluster can no longer be restored after the
+    /// deletion, oldest first.
     #[doc(hidden)]
     pub lost_restore_points: Vec<String>,
 }
@@ -77,11 +79,14 @@ impl BackupDeletion {
 /// Returns the commands that delete the finished Backups on `storages`: first leeward's test
 /// backups, then the others.
 ///
-/// `backups` are all Backups of one cluster. `access_flags` select its API server. Only their
-/// status counts: the caller has to check that a newer backup is complete in its bucket.
+/// `backups` are all Backups of one cluster, and `access_flags` select that cluster's API server.
+/// This function trusts the status of each Backup and reads no bucket. So the caller has to check
+/// that a newer backup is complete in its bucket.
 ///
 /// # Errors
-/// Never suggests deleting the newest successful backup of a cluster, or a Backup that is running.
+/// Returns `OnlyBackups` if the cluster's newest successful backup is on `storages`. Returns
+/// `InProgress` if `storages` have Backups but none can be deleted, for example because they are
+/// still running.
 pub fn plan_deletions<'a>(
     backups: impl IntoIterator<Item = &'a BackupObject>,
     storages: &[String],

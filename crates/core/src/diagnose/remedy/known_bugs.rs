@@ -11,7 +11,12 @@ use crate::version_check::{KnownBug, known_bugs};
 const MAX_BUGS: usize = 2;
 
 impl Suspect {
-    /// Returns the bugs whose symptom the evidence shows, in any version.
+    /// Returns the known bugs whose symptom appears in the evidence, whichever versions they
+    /// affect.
+    ///
+    /// If the evidence shows which job failed, such as a backup or a restore, only the bugs of that
+    /// job can match. Otherwise any bug can match, but a cited line counts only if its signature
+    /// points to a bug by itself.
     #[doc(hidden)]
     pub fn matching_bugs(&self) -> Vec<&'static KnownBug> {
         if self.cause == Cause::Healthy {
@@ -37,8 +42,11 @@ impl Suspect {
 }
 
 impl Decision {
-    /// Adds the bugs that the versions do not rule out to the advice, the most recent first. A bug
-    /// that explains an unknown error becomes its cause.
+    /// Adds the matching bugs to the advice, except those that are known not to affect `versions`.
+    /// Bugs without a fix come first, followed by those that were fixed most recently.
+    ///
+    /// If a bug matches an error that no signature explains, the advice names the operator as the
+    /// cause.
     pub(super) fn name_known_bugs(&mut self, suspect: &Suspect, versions: RestoreVersions) {
         let mut bugs = suspect.matching_bugs();
         bugs.retain(|bug| bug.affects(versions) != Some(false));

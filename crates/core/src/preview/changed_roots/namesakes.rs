@@ -54,8 +54,9 @@ impl SiteMarks {
         self.bootstrap_owners.iter().map(id_of)
     }
 
-    /// Returns whether `change` belongs to this owner, although `live` was read from the site of a
-    /// namesake. The preview then leaves `change` out.
+    /// Returns whether the preview should leave out `change` because it is meant for another site.
+    /// That is the case if `change` belongs to this owner, and `live` shows that the site being
+    /// read runs one of its namesakes instead.
     pub(super) fn rule_out(&self, change: &ChangedRoot, live: &LiveData) -> bool {
         let is_own_change = change.built.path == self.root
             && change.owner_before.as_ref() == Some(&self.owner.manifest_with_variables());
@@ -80,7 +81,9 @@ impl SiteMarks {
     }
 }
 
-/// Returns a note that says for which owner `change` is, if `all` has its root more than once.
+/// Returns a note that names the owner of `change`, so that the reader can tell several previews of
+/// one root apart. Returns `None` if `change` has no owner, or if no other entry of `all` has the
+/// same root.
 #[doc(hidden)]
 pub fn name_shared_root(change: &ChangedRoot, all: &[ChangedRoot]) -> Option<Finding> {
     let owner = change.root.owner.as_ref()?;
