@@ -266,10 +266,9 @@ impl HttpClient {
             }
 
             self.read_response(
-                builder
-                    .send()
-                    .await
-                    .map_err(|error| transport::connection_error(&error, &self.host))?,
+                builder.send().await.map_err(|error| {
+                    transport::connection_error(&error, &request.url, &self.host)
+                })?,
             )
             .await
         };

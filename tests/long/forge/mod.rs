@@ -6,6 +6,7 @@ mod description;
 mod follow_up;
 mod known_pitfalls;
 mod propose;
+mod proxies;
 mod races;
 mod settings;
 mod verbose;
