@@ -38,7 +38,7 @@ pub(crate) struct ProcessOutput {
     pub(crate) stderr: String,
 }
 
-/// Runs `command` and returns at most `max_output_bytes` of each output stream.
+/// Runs `command`. It is killed once it has written more than `max_output_bytes` to stdout or stderr.
 pub(crate) fn run(
     command: Command,
     timeout: Duration,
@@ -96,10 +96,12 @@ fn run_with_stdin(
     let mut child = command.spawn().context("it does not start")?;
 
     let exceeds_limit = || {
-        is_too_large()
-            || stdout
+        let is_too_long = |stream: &File| {
+            stream
                 .metadata()
-                .is_ok_and(|stdout| stdout.len() > max_output_bytes)
+                .is_ok_and(|metadata| metadata.len() > max_output_bytes)
+        };
+        is_too_large() || is_too_long(&stdout) || is_too_long(&stderr)
     };
     let status = wait(&mut child, timeout, &exceeds_limit).context("failed to wait for it")?;
     if status.is_none() {
@@ -194,6 +196,7 @@ mod tests {
         for (line, expected) in [
             ("true", ExitReason::Success),
             ("exec cat /dev/zero", ExitReason::OutputTooLarge),
+            ("exec cat /dev/zero >&2", ExitReason::OutputTooLarge),
             ("kill $$", ExitReason::Signal),
         ] {
             let result = run(sh(line), TIMEOUT, MAX_OUTPUT_BYTES).unwrap();
