@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::classify::helm_markers::may_pass_values;
 use super::folder_sync::FolderSync;
 use super::scan::ClusterFile;
-use super::{CreatedKustomization, IncidentFile, IndexedTree, Root, plain};
+use super::{CreatedKustomization, IncidentFile, IndexedTree, Owner, Root, plain};
 use crate::failure::Failure;
 use crate::model::finding::{Finding, ids};
 use crate::model::path::RepoPath;
@@ -515,10 +515,12 @@ fn warn_several_owners(root: &Root) -> Option<Finding> {
         return None;
     }
 
-    let names: Vec<String> = root
-        .owners()
-        .map(|owner| format!("{} `{}`", owner.controller, owner.display_name))
-        .collect();
+    // Sites often give their objects the same name, so that only the file tells them apart.
+    let describe = |owner: &Owner| {
+        let (controller, name, file) = (owner.controller, &owner.display_name, &owner.file);
+        format!("{controller} `{name}` in `{file}`")
+    };
+    let names: Vec<String> = root.owners().map(describe).collect();
     let message = format!(
         "`{path}` is deployed by several objects, so a change affects all of them: {}",
         names.join(", ")

@@ -90,6 +90,22 @@ fn two_objects_on_one_folder_are_one_root_and_a_warning() {
 }
 
 #[test]
+fn owners_of_one_name_are_told_apart_by_their_files() {
+    let discovery = TestRepo::new(&[
+        ("eu.yaml", &flux("db", "pxc")),
+        ("us.yaml", &flux("db", "pxc")),
+        ("pxc/cr.yaml", CLUSTER),
+        ("pxc/kustomization.yaml", "resources: [cr.yaml]"),
+    ])
+    .discover();
+
+    assert_eq!(finding_ids(&discovery), ["root-shared"]);
+    let message = &discovery.findings[0].message;
+    assert!(message.contains("`eu.yaml`"), "{message}");
+    assert!(message.contains("`us.yaml`"), "{message}");
+}
+
+#[test]
 fn incidents_are_found_by_name_and_marker() {
     let discovery = TestRepo::new(&[
         (
