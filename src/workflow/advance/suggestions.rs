@@ -13,7 +13,11 @@ impl Snapshot<'_> {
     pub(super) fn command(&self, subcommand: Subcommand) -> SuggestedCommand {
         let command = (self.request.repository).apply_to(SuggestedCommand::leeward(subcommand));
         match subcommand {
-            Subcommand::Advance | Subcommand::Withdraw => command.append(&self.forge_flags()),
+            // The user has asked for no changes, so a retry of a dry run is a dry run too.
+            Subcommand::Advance => command
+                .append(&self.forge_flags())
+                .switch_if(Flag::DRY_RUN, self.request.is_dry_run),
+            Subcommand::Withdraw => command.append(&self.forge_flags()),
             _ => command,
         }
     }

@@ -57,6 +57,22 @@ fn a_cluster_without_any_context_points_to_the_config() {
 }
 
 #[test]
+fn the_retry_of_a_dry_run_changes_nothing() {
+    let mut world = World::in_outage();
+    let kubeconfig = world.hosted.local.temp_dir().join("kubeconfig");
+    let elsewhere = kubeconfig.with_extension("moved");
+    std::fs::rename(&kubeconfig, &elsewhere).unwrap();
+
+    let hints = world.advance_with(&["--dry-run"]).hints();
+    let retry = hints[0].replace("FILE", elsewhere.to_str().unwrap());
+    let args: Vec<&str> = retry.split(' ').skip(1).collect();
+    let run = world.run(&args).success();
+
+    assert!(run.stdout.starts_with("Not protected:"), "{run:?}");
+    assert!(world.pulls().is_empty(), "{retry}");
+}
+
+#[test]
 fn a_missing_token_fails_even_if_all_is_well() {
     let mut world = World::healthy();
     let mut without_token = |args: &[&str]| {
