@@ -220,6 +220,6 @@ fn refuses_flags_that_do_not_fit_the_target_and_invalid_operator_versions() {
     repo.assert_refuses(
         &plan_with(&["--to", "minio-b", "--operator-version", "1.9.0"]),
         REFUSED,
-        "error: failed to plan for `pxc-a/cluster1`\ncaused by: operator 1.9.0 is not supported: leeward knows 1.10.0 to 1.20.0\nhint: --operator-version 1.19.0\n",
+        "error: failed to plan for `pxc-a/cluster1`\ncaused by: operator 1.9.0 is not supported: leeward knows 1.10.0 to 1.20.0\nhint: --operator-version VERSION\n",
     );
 }

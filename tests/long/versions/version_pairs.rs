@@ -286,7 +286,7 @@ fn renders_a_ca_that_both_versions_know() {
 
 #[test]
 fn refuses_an_operator_whose_rules_are_not_known() {
-    let version_hint = "--operator-version 1.19.0";
+    let version_hint = "--operator-version VERSION";
     for (operator, cr_version, unsupported, hint) in [
         (
             Some("1.9.0"),

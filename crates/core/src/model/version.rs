@@ -11,7 +11,7 @@ use serde_json::Value;
 
 use super::setting::Setting;
 use crate::failure::{Failure, refused};
-use crate::suggestion::{Flag, Hint};
+use crate::suggestion::{Flag, Hint, placeholder};
 
 /// The oldest supported operator.
 const OLDEST_SUPPORTED: Version = Version {
@@ -235,7 +235,7 @@ impl VersionRules {
 
         if !is_supported(operator) {
             return Err(refused(format!("operator {operator} {unsupported}"))
-                .hint(Hint::flag(Flag::OPERATOR_VERSION, "1.19.0")));
+                .hint(Hint::flag(Flag::OPERATOR_VERSION, placeholder("VERSION"))));
         }
 
         Ok(Self {
