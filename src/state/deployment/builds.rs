@@ -11,7 +11,7 @@ use super::{Deployment, read_clusters};
 use crate::builder::{BuildOutput, Builder};
 use crate::discovery::{BuildSettings, Controller, Root};
 use crate::errors::{borrow_result, with_hint};
-use crate::failure::{FailureKind, kind_of};
+use crate::failure::{FailureKind, hint_of, kind_of};
 use crate::kustomize::restrict::Restrictor;
 use crate::model::cluster::Cluster;
 use crate::redact::secret_filter;
@@ -60,6 +60,11 @@ impl Deployment {
             Err(error) if self.needs_outside_files(root, &error, builder) => {
                 let hint =
                     "if its controller allows that, set `loadRestrictor: none` in leeward.yaml";
+                Err(with_hint(&error, hint))
+            }
+            // Without a hint, commands suggest `leeward build`, which needs a kustomization.
+            Err(error) if root.is_plain() && is_refusal_without_hint(&error) => {
+                let hint = format!("correct the manifests in `{}`", root.path);
                 Err(with_hint(&error, hint))
             }
             Err(error) => Err(error),
@@ -111,6 +116,10 @@ impl Deployment {
         report_builder.add_usage(&cached.builder);
         borrow_result(&cached.output).cloned()
     }
+}
+
+fn is_refusal_without_hint(error: &anyhow::Error) -> bool {
+    kind_of(error) == FailureKind::Refused && hint_of(error).is_none()
 }
 
 /// Returns whether the load restrictor may have caused `error`, so that a build without it is worth

@@ -367,3 +367,21 @@ fn a_cluster_that_leeward_cannot_change_gets_a_draft_and_is_watched() {
     let expected = json!({"shop/db": {"context": "eu"}, "shop/other": {"context": "us"}});
     assert_eq!(read_yaml(&repo, "leeward.yaml")["clusters"], expected);
 }
+
+#[test]
+fn a_broken_plain_folder_gets_no_hint_to_build_it() {
+    let owner = flux_kustomization("shop", "./plain").to_string();
+    let repo = TestRepo::with_files([
+        ("flux/shop.yaml", owner.as_str()),
+        ("eu/kustomization.yaml", "resources: [cluster.yaml]\n"),
+        ("eu/cluster.yaml", CLUSTER),
+        ("plain/cluster.yaml", CLUSTER),
+        ("plain/copy.yaml", CLUSTER),
+    ]);
+
+    let run = repo.leeward(&["init", "--offline"]).success();
+
+    assert!(run.stdout.contains("root-unbuildable"), "{run:?}");
+    assert!(run.stdout.contains("hint: correct the"), "{run:?}");
+    assert!(!run.stdout.contains("leeward build"), "{run:?}");
+}
