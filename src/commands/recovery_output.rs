@@ -45,7 +45,7 @@ pub(super) fn to_output(
         is_failure_in_text: is_refused && format.is_text(),
         ..CommandOutput::from_outcome(&report, format, failure, notes)
     };
-    output.with_steps(&without_single_site(steps, &report), false)
+    output.with_steps(&drop_context_if_several_sites(steps, &report), false)
 }
 
 /// Returns the steps that replace the single next command of a report.
@@ -91,7 +91,7 @@ fn choose_steps(report: &PlanReport, session: &Session<'_>) -> Vec<UserStep> {
 
 /// Removes `--context` from the suggested `advance` and `verify` commands if the plan covers more
 /// than one site. With that flag, they would skip the clusters on the other sites.
-fn without_single_site(mut steps: Vec<UserStep>, report: &PlanReport) -> Vec<UserStep> {
+fn drop_context_if_several_sites(mut steps: Vec<UserStep>, report: &PlanReport) -> Vec<UserStep> {
     let contexts: BTreeSet<_> = report
         .clusters
         .iter()

@@ -23,7 +23,8 @@ use crate::model::object::{Object, ObjectId, PXC_GROUP};
 use crate::model::version::Version;
 use crate::preview::DeclaredSecrets;
 use crate::preview::changed_roots::{
-    ChangedRoot, SiteMarks, add_handover_warnings, name_shared_root, remove_roots_of_other_sites,
+    ChangedRoot, SiteMarks, add_handover_warnings, note_owner_of_shared_root,
+    remove_roots_of_other_sites,
 };
 use crate::preview::restore::PendingRestore;
 use crate::preview::schema::{KindSchema, spelling};
@@ -171,7 +172,8 @@ impl LiveReader {
         for (root, change) in roots.iter_mut().zip(&changed) {
             preview::add_release_previews(root, &change.releases, &live, &shared);
             add_handover_warnings(root, change);
-            root.findings.extend(name_shared_root(change, &changed));
+            root.findings
+                .extend(note_owner_of_shared_root(change, &changed));
             root.findings
                 .extend(self.check_spelling(change, restore_reader.head, &crds));
         }

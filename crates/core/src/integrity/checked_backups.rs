@@ -113,11 +113,11 @@ impl CheckedBackups {
                 && Some(reported) > result.restorable_until()
         };
 
-        let is_open = backup.pitr_ready != Some(false)
+        let uses_reported_time = backup.pitr_ready != Some(false)
             && !is_settled
             && !own_result.is_some_and(has_compared_binlogs)
             && !self.iter().any(|(_, result)| refutes(result));
-        is_open.then_some(reported)
+        uses_reported_time.then_some(reported)
     }
 
     /// Returns the free text of all results, for redacting it in place.

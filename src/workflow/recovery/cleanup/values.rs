@@ -61,21 +61,21 @@ fn edit_document(bytes: &[u8], built: &Cluster, patch: &MergePatch) -> Option<Ve
         None => super::manifest::find_object(file.documents(), &source.object)?,
     };
 
-    // Returns a copy of the backup settings in a document. If the document has none, the closure
-    // first inserts an empty mapping for them.
-    let settings = |document: &mut Value| {
-        let settings = json_pointer::get_or_create(document, &source.json_pointer)?;
-        if settings.is_null() {
-            *settings = json!({});
-        }
-        Some(settings.clone())
-    };
-    let before = settings(&mut location.expand(source.document()?).ok()?)?;
-    let mut document = location.expand(file.documents().get(index)?).ok()?;
-    // This call only ensures that the mapping exists, so that it can be edited below.
-    settings(&mut document)?;
+    let mut built_document = location.expand(source.document()?).ok()?;
+    let before = get_or_create_mapping(&mut built_document, &source.json_pointer)?;
 
-    let target = document.pointer_mut(&source.json_pointer)?;
-    apply_difference(target, &before, &patch.apply(&before))?;
+    let mut document = location.expand(file.documents().get(index)?).ok()?;
+    let target = get_or_create_mapping(&mut document, &source.json_pointer)?;
+    apply_difference(target, before, &patch.apply(before))?;
+
     values_text::edit_file(bytes, index, location, document)
+}
+
+/// Returns the value at `pointer`. If it is missing or null, an empty mapping is inserted first.
+fn get_or_create_mapping<'a>(document: &'a mut Value, pointer: &str) -> Option<&'a mut Value> {
+    let value = json_pointer::get_or_create(document, pointer)?;
+    if value.is_null() {
+        *value = json!({});
+    }
+    Some(value)
 }

@@ -11,7 +11,8 @@ use crate::model::path::RepoPath;
 /// Stand for the release and the namespace in a suggested entry of `helmValues`.
 pub(in crate::model) const RELEASE_PLACEHOLDERS: [&str; 2] = ["NAME", "NAMESPACE"];
 
-/// A file of values for the Helm chart `pxc-db`, and the one release that reads it.
+/// An entry of `helmValues` names a values file for the Helm chart `pxc-db`, and the one release
+/// that reads it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub struct HelmValuesEntry {
@@ -21,8 +22,8 @@ pub struct HelmValuesEntry {
     pub release: String,
     /// The namespace of the Helm release.
     pub namespace: String,
-    /// The key above `backup`, such as `pxc-db` in an umbrella chart, or `a.b` for nested keys. By
-    /// default, leeward looks for it.
+    /// The key under which the values of the chart are nested, such as `pxc-db` in an umbrella
+    /// chart, or `a.b` for two levels. By default, leeward looks for it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<String>,
     /// The version of `pxc-db`, or a range. The default is the newest one that leeward knows.

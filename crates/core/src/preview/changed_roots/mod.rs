@@ -19,7 +19,7 @@ pub use files::{is_touched, parse_paths, undeployed_files_note};
 #[doc(hidden)]
 pub use handover::{add_handover_warnings, join_moved_releases};
 #[doc(hidden)]
-pub use namesakes::{SiteMarks, name_shared_root};
+pub use namesakes::{SiteMarks, note_owner_of_shared_root};
 pub use other_clusters::remove_roots_of_other_clusters;
 #[doc(hidden)]
 pub use other_clusters::remove_roots_of_other_sites;

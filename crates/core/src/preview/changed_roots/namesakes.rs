@@ -57,7 +57,7 @@ impl SiteMarks {
     /// Returns whether the preview should leave out `change` because it is meant for another site.
     /// That is the case if `change` belongs to this owner, and `live` shows that the site being
     /// read runs one of its namesakes instead.
-    pub(super) fn rule_out(&self, change: &ChangedRoot, live: &LiveData) -> bool {
+    pub(super) fn is_for_other_site(&self, change: &ChangedRoot, live: &LiveData) -> bool {
         let is_own_change = change.built.path == self.root
             && change.owner_before.as_ref() == Some(&self.owner.manifest_with_variables());
         is_own_change && (self.has_other_bootstrap(live) || self.has_other_settings(live))
@@ -85,7 +85,7 @@ impl SiteMarks {
 /// one root apart. Returns `None` if `change` has no owner, or if no other entry of `all` has the
 /// same root.
 #[doc(hidden)]
-pub fn name_shared_root(change: &ChangedRoot, all: &[ChangedRoot]) -> Option<Finding> {
+pub fn note_owner_of_shared_root(change: &ChangedRoot, all: &[ChangedRoot]) -> Option<Finding> {
     let owner = change.root.owner.as_ref()?;
     let mut same_root = all
         .iter()

@@ -49,7 +49,11 @@ pub fn remove_roots_of_other_sites(
     let mut findings = Vec::new();
     for change in std::mem::take(changed) {
         match &change.root.owner {
-            Some(owner) if marks.iter().any(|mark| mark.rule_out(&change, live)) => {
+            Some(owner)
+                if marks
+                    .iter()
+                    .any(|mark| mark.is_for_other_site(&change, live)) =>
+            {
                 let message = format!(
                     "`{}` is not previewed for `{}` in `{}`: this cluster has the one of another site",
                     change.built.path, owner.display_name, owner.file
