@@ -59,8 +59,9 @@ pub(super) fn run(
         Some(error) if format == Format::Json => {
             CommandOutput::success(to_failure_json(&request.repository, error, &outcome))
         }
-        // Suggest the next run only with `--wait`. Without it, a scheduler starts that run.
-        None if args.mode.wait => add_next_run(
+        // Suggest the next run only with `--wait`. Without it, a scheduler starts that run. A
+        // dry run has started nothing to wait for.
+        None if args.mode.wait && !request.is_dry_run => add_next_run(
             CommandOutput::from_report(&outcome, format),
             &outcome.report,
             session,

@@ -7,9 +7,10 @@ use serde_json::Value;
 use crate::support::advance::world::World;
 use crate::support::exit_code::{EXTERNAL, REFUSED};
 use crate::support::forge::fake::endpoints;
-use crate::support::http::Response;
+use crate::support::http::{Response, closed_port};
+use crate::support::kube_api::kubeconfig_for;
 use crate::support::repo::Run;
-use crate::support::two_sites::CONTEXTS;
+use crate::support::two_sites::{CONTEXTS, merge_kubeconfigs};
 
 #[test]
 fn a_context_limits_the_run_to_its_site() {
@@ -70,6 +71,22 @@ fn the_retry_of_a_dry_run_changes_nothing() {
 
     assert!(run.stdout.starts_with("Not protected:"), "{run:?}");
     assert!(world.pulls().is_empty(), "{retry}");
+}
+
+#[test]
+fn a_retry_keeps_the_kubeconfig_and_the_context() {
+    let mut world = World::in_outage();
+    let path = world.hosted.local.temp_dir().join("unreachable");
+    let kubeconfigs = [(); 2].map(|()| kubeconfig_for(closed_port(), "{}"));
+    std::fs::write(&path, merge_kubeconfigs(kubeconfigs)).unwrap();
+    let flags = format!("--context us --kubeconfig {}", path.display());
+
+    let command = format!("advance --dry-run --wait {flags}");
+    let run = world.run(&command.split(' ').collect::<Vec<_>>());
+
+    assert_eq!(run.code, EXTERNAL, "{run:?}");
+    let retry = format!("Next: leeward advance {flags} --dry-run\n");
+    assert!(run.stdout.ends_with(&retry), "{run:?}");
 }
 
 #[test]
