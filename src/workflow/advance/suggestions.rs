@@ -13,9 +13,9 @@ impl Snapshot<'_> {
     pub(super) fn command(&self, subcommand: Subcommand) -> SuggestedCommand {
         let command = (self.request.repository).apply_to(SuggestedCommand::leeward(subcommand));
         match subcommand {
-            // A retry must not reach other clusters than this run, or turn a dry run into a real one.
+            // A retry must have the clusters and rights of this run, and a dry run must stay one.
             Subcommand::Advance => command
-                .append(&self.request.access.to_flags())
+                .append(&self.access_flags())
                 .append(&self.forge_flags())
                 .switch_if(Flag::DRY_RUN, self.request.is_dry_run),
             Subcommand::Withdraw => command.append(&self.forge_flags()),

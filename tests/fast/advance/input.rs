@@ -7,10 +7,16 @@ use serde_json::Value;
 use crate::support::advance::world::World;
 use crate::support::exit_code::{EXTERNAL, REFUSED};
 use crate::support::forge::fake::endpoints;
-use crate::support::http::{Response, closed_port};
+use crate::support::http::{Request, Response, closed_port};
 use crate::support::kube_api::kubeconfig_for;
 use crate::support::repo::Run;
 use crate::support::two_sites::{CONTEXTS, merge_kubeconfigs};
+
+/// Returns whether a request asks for the values of a Secret, and not only for its metadata.
+fn reads_secret_data(request: &Request) -> bool {
+    let accept = request.header("accept").unwrap_or_default();
+    request.path.contains("/secrets/") && !accept.contains("PartialObjectMetadata")
+}
 
 #[test]
 fn a_context_limits_the_run_to_its_site() {
@@ -74,19 +80,29 @@ fn the_retry_of_a_dry_run_changes_nothing() {
 }
 
 #[test]
-fn a_retry_keeps_the_kubeconfig_and_the_context() {
+fn a_retry_keeps_the_kubeconfig_the_context_and_the_rights() {
     let mut world = World::in_outage();
-    let path = world.hosted.local.temp_dir().join("unreachable");
-    let kubeconfigs = [(); 2].map(|()| kubeconfig_for(closed_port(), "{}"));
-    std::fs::write(&path, merge_kubeconfigs(kubeconfigs)).unwrap();
-    let flags = format!("--context us --kubeconfig {}", path.display());
+    let default_path = world.hosted.local.temp_dir().join("kubeconfig");
+    let path = default_path.with_extension("other");
+    let unreachable = [(); 2].map(|()| kubeconfig_for(closed_port(), "{}"));
+    std::fs::write(&path, merge_kubeconfigs(unreachable)).unwrap();
 
-    let command = format!("advance --dry-run --wait {flags}");
-    let run = world.run(&command.split(' ').collect::<Vec<_>>());
-
+    let run = world.follow(&format!(
+        "leeward advance --dry-run --wait --context us --kubeconfig {} --read-secrets",
+        path.display()
+    ));
     assert_eq!(run.code, EXTERNAL, "{run:?}");
-    let retry = format!("Next: leeward advance {flags} --dry-run\n");
-    assert!(run.stdout.ends_with(&retry), "{run:?}");
+    let retry = run.stdout.split_once("Next:").unwrap().1.trim();
+
+    // Afterwards, only the kubeconfig of the flag exists, and its servers respond.
+    std::fs::rename(&default_path, &path).unwrap();
+    let run = world.follow(retry);
+
+    assert!(run.stdout.starts_with("Not protected:"), "{run:?}");
+    let [eu, us] = &world.sites;
+    assert_eq!(eu.api.request_lines(), [""; 0], "{retry}");
+    assert!(us.api.requests().iter().any(reads_secret_data), "{retry}");
+    assert!(world.pulls().is_empty(), "{retry}");
 }
 
 #[test]
@@ -184,12 +200,8 @@ fn settings_come_from_the_base() {
         .success();
 
     assert_eq!(world.only_open_pull().reviewers, ["dba"]);
-    let reads_values = |request: &crate::support::http::Request| {
-        let accept = request.header("accept").unwrap_or_default();
-        request.path.contains("/secrets/") && !accept.contains("PartialObjectMetadata")
-    };
     for site in &world.sites {
-        assert!(!site.api.requests().iter().any(reads_values));
+        assert!(!site.api.requests().iter().any(reads_secret_data));
     }
 }
 
