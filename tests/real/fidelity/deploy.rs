@@ -68,8 +68,11 @@ impl<'a> DeployedScenarios<'a> {
         // `preview` finds the controller and its settings in these manifests.
         files.extend(to_file_tree(&owners));
         let initial_commit = deployment.repository.push(&files, "before").unwrap();
-        deployment.apply_owners(owners);
 
+        // Argo CD can heal an object that it has just created, because its cache lacks it. With
+        // `RespectIgnoreDifferences=true`, that second sync fails for a cluster. So self-healing
+        // starts only when every `Application` is in sync.
+        deployment.apply_owners(without_self_healing(owners));
         let applied = deployment.reconcile(&initial_commit);
         let failures: Vec<_> = applied
             .iter()
@@ -79,6 +82,11 @@ impl<'a> DeployedScenarios<'a> {
             failures.is_empty(),
             "the initial state was not applied: {failures:?}"
         );
+        if controller == ControllerMode::ArgoHealing {
+            let argo = testbed.argo();
+            argo.wait_until_synced(&deployment.repository).unwrap();
+            argo.enable_self_healing(&deployment.repository).unwrap();
+        }
 
         deployment
     }
@@ -177,7 +185,7 @@ impl<'a> DeployedScenarios<'a> {
         if self.controller == ControllerMode::ArgoHealing {
             self.testbed
                 .argo()
-                .wait_until_healed(&self.repository)
+                .wait_until_synced(&self.repository)
                 .unwrap();
         }
     }
@@ -261,6 +269,15 @@ fn scenario_files(scenario: &FidelityScenario, objects: &BTreeMap<String, Value>
         files.insert(format!("{folder}/{path}"), fields.to_string());
     }
 
+    files
+}
+
+fn without_self_healing(mut files: OwnerFiles) -> OwnerFiles {
+    for (_, owner) in &mut files {
+        if let Some(self_heal) = owner.pointer_mut("/spec/syncPolicy/automated/selfHeal") {
+            *self_heal = false.into();
+        }
+    }
     files
 }
 

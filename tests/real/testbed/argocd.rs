@@ -118,18 +118,7 @@ impl ArgoCd {
                 "operation": {"sync": sync, "info": [{"name": "request", "value": request_id}]},
             })
             .to_string();
-            let mut args = vec![
-                "patch",
-                "-n",
-                NAMESPACE,
-                "application",
-                "--type=merge",
-                "-p",
-                &patch,
-            ];
-
-            args.extend(names.iter().map(String::as_str));
-            self.kubernetes.kubectl(&args)?;
+            self.patch(names.iter().map(String::as_str), &patch)?;
         }
 
         let mut refreshed_at = Instant::now();
@@ -211,8 +200,37 @@ impl ArgoCd {
         }
     }
 
-    /// Waits until self-healing has brought the repository's `Applications` back in sync.
-    pub(crate) fn wait_until_healed(&self, repository: &GiteaRepo<'_>) -> Result<(), String> {
+    /// Turns self-healing on for the repository's `Applications`. It sends a patch, because an apply
+    /// conflicts with the fields that Argo CD has normalized.
+    pub(crate) fn enable_self_healing(&self, repository: &GiteaRepo<'_>) -> Result<(), String> {
+        let patch = json!({"spec": {"syncPolicy": {"automated": {"selfHeal": true}}}}).to_string();
+        let list = self.list(repository)?;
+        let automated = list.iter().filter(|item| is_automated(item));
+        let names = automated.filter_map(|item| item["metadata"]["name"].as_str());
+        self.patch(names, &patch)
+    }
+
+    /// Applies a merge patch to the `Applications` with these names.
+    fn patch<'a>(
+        &self,
+        names: impl Iterator<Item = &'a str>,
+        patch: &'a str,
+    ) -> Result<(), String> {
+        let mut args = vec![
+            "patch",
+            "-n",
+            NAMESPACE,
+            "application",
+            "--type=merge",
+            "-p",
+            patch,
+        ];
+        args.extend(names);
+        self.kubernetes.kubectl(&args).map(drop)
+    }
+
+    /// Refreshes the repository's `Applications`, and waits until all are in sync.
+    pub(crate) fn wait_until_synced(&self, repository: &GiteaRepo<'_>) -> Result<(), String> {
         self.refresh(repository)?;
         wait_until(SETTLE_TIMEOUT, || {
             let is_synced = |item: &Value| {

@@ -55,7 +55,7 @@ pub(super) fn sync(env: &IncidentEnv<'_>, revision: &str) {
     let argo = env.testbed.operator_argo();
     let results = argo.sync(&env.repository, revision).unwrap();
     assert!(results.values().all(Result::is_ok), "{results:?}");
-    argo.wait_until_healed(&env.repository).unwrap();
+    argo.wait_until_synced(&env.repository).unwrap();
 }
 
 /// Returns the chart, a values file for each cluster, and the `Applications`.
