@@ -10,12 +10,19 @@ use crate::support::forge::fake::endpoints;
 use crate::support::http::{Request, Response, closed_port};
 use crate::support::kube_api::kubeconfig_for;
 use crate::support::repo::Run;
-use crate::support::two_sites::{CONTEXTS, merge_kubeconfigs};
+use crate::support::two_sites::{CLUSTER, CONTEXTS, flux_kustomization, merge_kubeconfigs};
 
 /// Returns whether a request asks for the values of a Secret, and not only for its metadata.
 fn reads_secret_data(request: &Request) -> bool {
     let accept = request.header("accept").unwrap_or_default();
     request.path.contains("/secrets/") && !accept.contains("PartialObjectMetadata")
+}
+
+/// Returns the first finding with this id.
+fn find_finding<'a>(report: &'a Value, id: &str) -> &'a Value {
+    let mut findings = report["findings"].as_array().unwrap().iter();
+    let finding = findings.find(|finding| finding["id"] == id);
+    finding.unwrap_or_else(|| panic!("no `{id}` in {report}"))
 }
 
 #[test]
@@ -160,6 +167,39 @@ fn a_forge_that_fails_is_not_taken_for_one_without_pull_requests() {
     let contents = world.contents();
     assert_eq!(world.run(&["advance"]).code, EXTERNAL);
     assert_eq!(world.contents(), contents);
+}
+
+#[test]
+fn the_hint_for_a_broken_plain_folder_names_the_file() {
+    let mut world = World::healthy();
+    let owner = flux_kustomization("plain", "./plain").to_string();
+    let broken = format!("{CLUSTER}  pause: [\n");
+    world.person.write("flux/plain.yaml", &owner);
+    world.person.write("plain/db.yaml", &broken);
+    world.person.commit("Add a plain folder");
+    world.push();
+
+    let report = world.advance();
+
+    let finding = find_finding(&report.0, "root-unbuildable");
+    assert_eq!(finding["hint"], "correct `plain/db.yaml`");
+}
+
+#[test]
+fn a_site_that_cannot_be_listed_gets_no_hint_to_select_a_cluster() {
+    let mut world = World::healthy();
+    // Git now shows no cluster of `us`, so the listing is the first request to that site.
+    world
+        .person
+        .write("us/kustomization.yaml", "resources: []\n");
+    world.person.commit("Remove a cluster");
+    world.push();
+    world.sites[1].api.set_down(true);
+
+    let report = world.advance_with(&["--context", "us"]);
+
+    let finding = find_finding(&report.0, "context-unread");
+    assert_eq!(finding["hint"], Value::Null, "{finding}");
 }
 
 #[test]

@@ -288,12 +288,16 @@ impl<'a> RootSelection<'a> {
             let error = root
                 .manifests
                 .iter()
-                .find_map(|file| self.tree.graph.read_errors.get(file));
+                .find_map(|file| Some((file, self.tree.graph.read_errors.get(file)?)));
             if self.policy == UnreadableRoots::Skip
-                && let Some(failure) = error
+                && let Some((file, failure)) = error
             {
-                self.unreadable_roots
-                    .insert(folder.clone(), failure.clone());
+                // Without a hint, commands suggest `leeward build`, which needs a kustomization.
+                let mut failure = failure.clone();
+                if failure.hint.is_none() {
+                    failure = failure.hint(format!("correct `{file}`"));
+                }
+                self.unreadable_roots.insert(folder.clone(), failure);
             } else {
                 self.roots.insert(folder.clone(), root);
             }
