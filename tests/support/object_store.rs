@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex};
 use percent_encoding::percent_decode_str;
 
 use crate::support::http::{Request, Response};
-use crate::support::s3::{FakeS3, s3_error};
+use crate::support::s3::{FakeS3, reads_marker, s3_error};
 use crate::support::stored_backup::{Objects, md5_hex};
 
 /// The time at which all objects were written: shortly before the clock of the tests.
@@ -154,7 +154,9 @@ impl ObjectStore {
 
 impl StoreState {
     fn respond(&mut self, request: &Request) -> Option<Response> {
-        if (request.method != "GET" && !self.is_writable) || request.path.starts_with("/minio/") {
+        // Unless this store keeps uploads, the `FakeS3` has the object of a write probe.
+        let needs_uploads = request.method != "GET" || reads_marker(request);
+        if (needs_uploads && !self.is_writable) || request.path.starts_with("/minio/") {
             return None;
         }
 

@@ -7,6 +7,7 @@
 //! let storage = FakeS3::start().on(starts_with("PUT"), s3_error(403, "AccessDenied"));
 //! ```
 
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
 use serde_json::{Value, json};
@@ -38,16 +39,17 @@ type ResponseRule = Box<dyn FnMut(&Request) -> Option<Response> + Send>;
 #[derive(Default)]
 struct S3State {
     rules: Vec<ResponseRule>,
-    /// The body of the last `PUT`. A write probe reads it back.
-    last_upload: Vec<u8>,
+    /// The test objects of write probes, by path. Several probes can run at the same time.
+    markers: BTreeMap<String, Vec<u8>>,
     /// Replaces [`DATE`].
     date: Option<String>,
 }
 
 impl S3State {
     fn handle(&mut self, request: &Request) -> Response {
-        if request.method == "PUT" {
-            self.last_upload.clone_from(&request.body);
+        if request.method == "PUT" && is_for_marker(request) {
+            self.markers
+                .insert(request.path.clone(), request.body.clone());
         }
 
         let from_rule = self.rules.iter_mut().find_map(|rule| rule(request));
@@ -68,7 +70,10 @@ impl S3State {
             // The start of a multipart upload.
             Response::new(200, "<X><UploadId>u</UploadId></X>")
         } else if reads_marker(request) {
-            Response::new(200, self.last_upload.clone())
+            match self.markers.get(&request.path) {
+                Some(content) => Response::new(200, content.clone()),
+                None => s3_error(404, "NoSuchKey"),
+            }
         } else if request.method == "GET" {
             Response::new(200, EMPTY_LIST)
         } else if is_signed(request) {
@@ -191,7 +196,11 @@ pub(crate) fn is_signed(request: &Request) -> bool {
 
 /// Matches the download of the marker, which is the test object that a write probe uploads.
 pub(crate) fn reads_marker(request: &Request) -> bool {
-    request.method == "GET" && request.target.contains("/leeward-probe-")
+    request.method == "GET" && is_for_marker(request)
+}
+
+fn is_for_marker(request: &Request) -> bool {
+    request.target.contains("/leeward-probe-")
 }
 
 /// Returns an S3 error with its code in an XML body.

@@ -15,9 +15,8 @@ use serde_json::Value;
 
 use super::port::Port;
 use crate::advance::judge::truth::{Condition, ServerName};
-use crate::support::http::Response;
 use crate::support::object_store::ObjectStore;
-use crate::support::s3::{FakeS3, reads_marker, s3_error};
+use crate::support::s3::{FakeS3, s3_error};
 use crate::support::stored_backup::Objects;
 
 pub(super) const ORIGINAL: ServerName = "old";
@@ -56,18 +55,13 @@ impl Storage {
         let shared = Arc::clone(&condition);
         let unreadable = Arc::new(Mutex::new(Vec::<String>::new()));
         let paths = Arc::clone(&unreadable);
-        let mut last_upload = Vec::new();
         let store = ObjectStore::behind(server.with_rule(move |request| {
             match (*shared.lock().unwrap(), request.method.as_str()) {
                 (Condition::Full, "PUT") => Some(s3_error(507, "XMinioStorageFull")),
-                (_, "PUT") => {
-                    last_upload.clone_from(&request.body);
-                    None
-                }
                 (_, "GET") if is_below(&request.path, &paths.lock().unwrap()) => {
                     Some(s3_error(500, "InternalError"))
                 }
-                _ => reads_marker(request).then(|| Response::new(200, last_upload.clone())),
+                _ => None,
             }
         }));
         store.put(BUCKET, Objects::new());

@@ -14,7 +14,7 @@ use crate::support::minio_keys::MinioKeys;
 use crate::support::object_store::ObjectStore;
 use crate::support::repo::{NOW, TestRepo};
 use crate::support::restore_points;
-use crate::support::s3::{FakeS3, reads_marker};
+use crate::support::s3::FakeS3;
 use crate::support::stored_backup::{BackupFiles, Objects, binlog_until};
 use crate::support::two_sites::{CLUSTER, CONFIG, CONTEXTS, MANIFEST, SITES};
 
@@ -50,7 +50,6 @@ impl Faults {
 fn start_store(bucket: &str) -> (ObjectStore, Arc<Faults>) {
     let faults = Arc::new(Faults::default());
     let shared = Arc::clone(&faults);
-    let mut last_upload = Vec::new();
     let keys = MinioKeys::default();
     let s3 = FakeS3::start().with_rule(move |request| {
         if shared.is_down.load(Ordering::SeqCst) {
@@ -62,15 +61,7 @@ fn start_store(bucket: &str) -> (ObjectStore, Arc<Faults>) {
             return Some(refusal);
         }
 
-        if let Some(response) = keys.respond(request) {
-            return Some(response);
-        }
-
-        // An `ObjectStore` may ignore uploads, but the test of a key reads its object back.
-        if request.method == "PUT" {
-            last_upload.clone_from(&request.body);
-        }
-        reads_marker(request).then(|| Response::new(200, last_upload.clone()))
+        keys.respond(request)
     });
 
     let store = ObjectStore::behind(s3);

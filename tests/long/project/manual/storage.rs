@@ -6,7 +6,7 @@ use crate::advance::refused_key::refuse_first_key;
 use crate::support::http::Response;
 use crate::support::minio_keys::MinioKeys;
 use crate::support::object_store::ObjectStore;
-use crate::support::s3::{FakeS3, reads_marker};
+use crate::support::s3::FakeS3;
 use crate::support::stored_backup::Objects;
 
 #[derive(Clone, Copy)]
@@ -27,21 +27,13 @@ impl Storage {
         let fault = Arc::new(Mutex::new(None));
         let current_fault = Arc::clone(&fault);
         let keys = MinioKeys::default();
-        let mut last_upload = Vec::new();
 
         let server = FakeS3::start()
             .with_rule(move |request| match (*current_fault.lock().unwrap())? {
                 Fault::Down => Some(Response::Disconnect),
                 Fault::FirstKeyDisabled => refuse_first_key(request),
             })
-            .with_rule(move |request| keys.respond(request))
-            // The store keeps no uploads, but a write probe reads its object back.
-            .with_rule(move |request| {
-                if request.method == "PUT" {
-                    last_upload.clone_from(&request.body);
-                }
-                reads_marker(request).then(|| Response::new(200, last_upload.clone()))
-            });
+            .with_rule(move |request| keys.respond(request));
         let store = ObjectStore::behind(server);
         store.put(bucket, Objects::new());
         Self {
