@@ -1,5 +1,7 @@
 //! Drills of a good backup in a namespace that is not fit for them.
 
+use std::time::Duration;
+
 use jiff::SignedDuration;
 use serde_json::json;
 
@@ -13,6 +15,8 @@ use crate::testbed::{Testbed, pxc_objects};
 
 /// Longer than leeward waits for an operator or for room in a quota.
 const AFTER_GRACE_PERIOD: SignedDuration = SignedDuration::from_mins(4);
+/// The quota controller recalculates each quota every five minutes.
+const QUOTA_TIMEOUT: Duration = Duration::from_mins(6);
 
 pub(crate) fn names_each_fault_and_spares_other_clusters(testbed: &Testbed) {
     let mut env = DrillEnv::start(testbed, ["drill-setup-a", "drill-setup-b"]);
@@ -26,6 +30,7 @@ pub(crate) fn names_each_fault_and_spares_other_clusters(testbed: &Testbed) {
 
     // Site `us` has no default StorageClass.
     env.configure(&json!({"exclude": null, "storageClass": "kwok-volume"}));
+    wait_until_quota_counts_clusters(&env);
     for name in ["staging", DRILL] {
         refuses_a_foreign_cluster(&env, name);
     }
@@ -84,6 +89,17 @@ fn fails_for_a_full_quota(env: &mut DrillEnv<'_>, resource: &str) {
     let message = report.assert_failed("object-rejected", "setup");
     assert!(message.contains(&quota), "{message}");
     env.kubectl(&["delete", "quota", &quota]);
+}
+
+/// Waits until site `us` admits clusters. If the quota was created before its controller discovered
+/// the CRD, the API server refuses them until the next recalculation.
+fn wait_until_quota_counts_clusters(env: &DrillEnv<'_>) {
+    let counted = wait_until(QUOTA_TIMEOUT, || {
+        let quota = env.site(US).get(&["quota", DRILL, "-n", &env.namespace])?;
+        let count = quota["status"]["used"].get("count/perconaxtradbclusters.pxc.percona.com");
+        count.map(drop).ok_or_else(|| quota.to_string())
+    });
+    counted.unwrap();
 }
 
 /// This uses the site without an operator, where only leeward could change the cluster.
