@@ -69,9 +69,9 @@ impl<'a> DeployedScenarios<'a> {
         files.extend(to_file_tree(&owners));
         let initial_commit = deployment.repository.push(&files, "before").unwrap();
 
-        // Argo CD can heal an object that it has just created, because its cache lacks it. With
-        // `RespectIgnoreDifferences=true`, that second sync fails for a cluster. So self-healing
-        // starts only when every `Application` is in sync.
+        // With self-healing, a second sync sometimes follows the first at once, probably because Argo
+        // CD's cache lacks the new objects. With `RespectIgnoreDifferences=true`, that sync fails for
+        // a cluster. So self-healing starts only when every `Application` is in sync.
         deployment.apply_owners(without_self_healing(owners));
         let applied = deployment.reconcile(&initial_commit);
         let failures: Vec<_> = applied
