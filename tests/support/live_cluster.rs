@@ -87,7 +87,8 @@ pub(crate) const EVENTS_URL: &str =
 const LEASE_URL: &str =
     "/apis/coordination.k8s.io/v1/namespaces/pxc/leases/pxc-cluster1-backup-lock";
 const CLAIMS_URL: &str = "/api/v1/namespaces/pxc/persistentvolumeclaims?limit=500";
-const ALL_CLUSTERS_URL: &str = "/apis/pxc.percona.com/v1/perconaxtradbclusters?limit=500";
+pub(crate) const ALL_CLUSTERS_URL: &str =
+    "/apis/pxc.percona.com/v1/perconaxtradbclusters?limit=500";
 const RESTORES_URL: &str =
     "/apis/pxc.percona.com/v1/namespaces/pxc/perconaxtradbclusterrestores?limit=500";
 const JOBS_URL: &str = "/apis/batch/v1/namespaces/pxc/jobs?limit=500";

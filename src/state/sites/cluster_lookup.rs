@@ -121,7 +121,7 @@ pub(crate) fn not_found_error(client: &KubeClient, namespace: &str, name: &str) 
     .hint(cluster_hint())
 }
 
-fn cluster_hint() -> Hint {
+pub(super) fn cluster_hint() -> Hint {
     Hint::flag(Flag::CLUSTER, placeholder("NAMESPACE/NAME"))
 }
 

@@ -9,7 +9,6 @@ use crate::model::finding::{Finding, ids};
 use crate::report::FindingReport;
 use crate::state::config::{read_committed_config, uncommitted_config};
 use crate::state::unread::{UnreadReason, UnreadSource};
-use crate::suggestion::{Flag, Hint};
 use crate::workflow::shared::broken_roots::build_hint;
 use crate::workflow::shared::forges;
 
@@ -49,10 +48,6 @@ pub(super) fn warn_unread(sources: &[UnreadSource], request: &AdvanceRequest, lo
         ) {
             finding.hint = Some(build_hint(&source.name, finding.hint, &request.repository));
         }
-        // Other commands can select a cluster instead of listing them. `advance` has no such flag.
-        finding
-            .hint
-            .take_if(|hint| matches!(hint, Hint::Flags(flags) if flags.has_flag(Flag::CLUSTER)));
         log.findings.push(FindingReport::new(&finding));
     }
 }

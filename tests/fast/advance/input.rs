@@ -9,8 +9,10 @@ use crate::support::exit_code::{EXTERNAL, REFUSED};
 use crate::support::forge::fake::endpoints;
 use crate::support::http::{Request, Response, closed_port};
 use crate::support::kube_api::kubeconfig_for;
+use crate::support::kube_api::responses::failure;
+use crate::support::live_cluster::ALL_CLUSTERS_URL;
 use crate::support::repo::Run;
-use crate::support::two_sites::{CLUSTER, CONTEXTS, flux_kustomization, merge_kubeconfigs};
+use crate::support::two_sites::{CONTEXTS, merge_kubeconfigs};
 
 /// Returns whether a request asks for the values of a Secret, and not only for its metadata.
 fn reads_secret_data(request: &Request) -> bool {
@@ -170,23 +172,7 @@ fn a_forge_that_fails_is_not_taken_for_one_without_pull_requests() {
 }
 
 #[test]
-fn the_hint_for_a_broken_plain_folder_names_the_file() {
-    let mut world = World::healthy();
-    let owner = flux_kustomization("plain", "./plain").to_string();
-    let broken = format!("{CLUSTER}  pause: [\n");
-    world.person.write("flux/plain.yaml", &owner);
-    world.person.write("plain/db.yaml", &broken);
-    world.person.commit("Add a plain folder");
-    world.push();
-
-    let report = world.advance();
-
-    let finding = find_finding(&report.0, "root-unbuildable");
-    assert_eq!(finding["hint"], "correct `plain/db.yaml`");
-}
-
-#[test]
-fn a_site_that_cannot_be_listed_gets_no_hint_to_select_a_cluster() {
+fn a_site_that_cannot_be_listed_gets_the_hint_of_the_request() {
     let mut world = World::healthy();
     // Git now shows no cluster of `us`, so the listing is the first request to that site.
     world
@@ -194,12 +180,13 @@ fn a_site_that_cannot_be_listed_gets_no_hint_to_select_a_cluster() {
         .write("us/kustomization.yaml", "resources: []\n");
     world.person.commit("Remove a cluster");
     world.push();
-    world.sites[1].api.set_down(true);
+    let expired = failure(401, "Unauthorized", "Unauthorized");
+    world.sites[1].api.add_route(ALL_CLUSTERS_URL, expired);
 
     let report = world.advance_with(&["--context", "us"]);
 
     let finding = find_finding(&report.0, "context-unread");
-    assert_eq!(finding["hint"], Value::Null, "{finding}");
+    assert_eq!(finding["hint"], "log in again, then: kubectl auth whoami");
 }
 
 #[test]

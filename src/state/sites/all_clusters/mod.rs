@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::ConnectedCluster;
-use super::cluster_lookup::NamespacedName;
+use super::cluster_lookup::{NamespacedName, cluster_hint};
 use crate::errors::to_external_failure;
 use crate::failure::refused;
 use crate::fleet::Fleet;
@@ -22,7 +22,6 @@ use crate::report::ClusterRow;
 use crate::state::Sites;
 use crate::state::deployment::SurveyedFleet;
 use crate::state::unread::{UnreadReason, UnreadSource, live_cluster_keys};
-use crate::suggestion::{Flag, Hint, placeholder};
 use crate::threads::parallel;
 use site::{FoundCluster, GitIndex, Site};
 
@@ -72,13 +71,12 @@ impl AllClusters {
 
         if let [site] = all.sites.as_mut_slice() {
             if site.clusters.len() <= 1
-                && let Some(error) = site.error.take()
+                && let Some(error) = site.take_error()
             {
                 return Err(error);
             }
             if site.clusters.is_empty() {
-                let hint = Hint::flag(Flag::CLUSTER, placeholder("NAMESPACE/NAME"));
-                return Err(refused("there is no cluster").hint(hint).into());
+                return Err(refused("there is no cluster").hint(cluster_hint()).into());
             }
         }
         Ok(all)

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::Context as _;
 
-use crate::errors::to_external_failure;
-use crate::failure::{Failure, external, refused};
+use crate::errors::{to_external_failure, with_hint};
+use crate::failure::{Failure, external, hint_of, refused};
 use crate::fleet::{Fleet, IdentityMismatch, context_hint};
 use crate::kubernetes::{KubeClient, KubeOptions};
 use crate::model::cluster::ClusterId;
@@ -15,7 +15,6 @@ use crate::report::ClusterRow;
 use crate::state::sites::cluster_lookup;
 use crate::state::unread::{UnreadReason, UnreadSource, live_cluster_keys};
 use crate::state::{Sites, sites};
-use crate::suggestion::{Flag, Hint, placeholder};
 
 pub(super) struct Site {
     pub(super) access: KubeOptions,
@@ -25,8 +24,8 @@ pub(super) struct Site {
     pub(super) clusters: Vec<FoundCluster>,
     /// The reason why the site was not read. `clusters` then has those that Git places there.
     pub(super) error: Option<anyhow::Error>,
-    /// Whether `error` is a missing permission.
-    pub(super) is_forbidden: bool,
+    /// Set if `error` is that of the list request.
+    list_error: Option<ErrorReason>,
     /// A remark for the user, if the list may be incomplete.
     pub(super) note: Option<String>,
 }
@@ -144,7 +143,7 @@ impl Site {
             access,
             clusters: Vec::new(),
             error: None,
-            is_forbidden: false,
+            list_error: None,
             note: None,
         };
         if let Err(error) = site.list(connections, index, expected) {
@@ -158,10 +157,27 @@ impl Site {
         site
     }
 
+    /// Returns whether `error` is a missing permission.
+    pub(super) fn is_forbidden(&self) -> bool {
+        self.list_error == Some(ErrorReason::Forbidden)
+    }
+
+    /// Takes `error`, for a command whose user can name a cluster instead of listing them. A named
+    /// cluster can be read without the permission to list, and its storages are known from Git.
+    pub(super) fn take_error(&mut self) -> Option<anyhow::Error> {
+        let error = self.error.take()?;
+        let lacks_hint = self.list_error.is_some() && hint_of(&error).is_none();
+        if self.is_forbidden() || lacks_hint {
+            Some(with_hint(&error, cluster_lookup::cluster_hint()))
+        } else {
+            Some(error)
+        }
+    }
+
     /// Returns `None` if the site was read.
     pub(super) fn to_unread(&self) -> Option<UnreadSource> {
         let mut failure = to_external_failure(self.error.as_ref()?);
-        if self.is_forbidden {
+        if self.is_forbidden() {
             failure = failure.hint("grant `list` on perconaxtradbclusters");
         }
         let name = match &self.context {
@@ -230,11 +246,8 @@ impl Site {
 
         let objects = result
             .map_err(|error| {
-                self.is_forbidden = error.reason == ErrorReason::Forbidden;
-                // Suggest `--cluster`: a named cluster can be read without the permission to list,
-                // and its storages are known from Git.
-                external(error.message)
-                    .hint(Hint::flag(Flag::CLUSTER, placeholder("NAMESPACE/NAME")))
+                self.list_error = Some(error.reason);
+                external(error.message).optional_hint(error.hint)
             })
             .context("failed to find the cluster")?;
         Ok(objects.iter().map(ClusterState::from_value).collect())

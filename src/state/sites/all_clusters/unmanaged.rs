@@ -91,7 +91,7 @@ impl SiteListing {
         let mut listing = Self::default();
         for (site, clusters) in all.sites.iter().zip(by_site) {
             listing.clusters.extend(clusters?);
-            if site.error.is_none() || site.is_forbidden {
+            if site.error.is_none() || site.is_forbidden() {
                 listing.reached_contexts.push(site.access.context.clone());
             }
             listing
@@ -99,7 +99,7 @@ impl SiteListing {
                 .extend(site.to_unread().map(|source| UnlistedSite {
                     context: site.access.context.clone(),
                     source,
-                    is_forbidden: site.is_forbidden,
+                    is_forbidden: site.is_forbidden(),
                     has_managed_clusters: managed.iter().any(|id| {
                         config.resolve_context(id, flags.context.as_deref())
                             == site.access.context.as_deref()

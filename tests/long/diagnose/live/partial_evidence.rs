@@ -14,8 +14,8 @@ use crate::support::http::{Response, closed_port};
 use crate::support::kube_api::responses::failure;
 use crate::support::kube_api::{FakeKubeApi, kubeconfig_for};
 use crate::support::live_cluster::{
-    BACKUP_LOG, BACKUPS_URL, CLUSTER_URL, EVENTS_URL, FAILED_BACKUP, LiveCluster, backup_lease,
-    job_urls, pod_urls,
+    ALL_CLUSTERS_URL, BACKUP_LOG, BACKUPS_URL, CLUSTER_URL, EVENTS_URL, FAILED_BACKUP, LiveCluster,
+    backup_lease, job_urls, pod_urls,
 };
 
 #[test]
@@ -157,6 +157,24 @@ fn an_unreachable_api_server_is_reported_once_and_gives_no_cause() {
         ),
         (EXTERNAL, "", expected.as_str())
     );
+}
+
+#[test]
+fn a_failed_listing_suggests_a_cluster_unless_the_credentials_are_refused() {
+    let select_cluster = "--cluster NAMESPACE/NAME";
+    let log_in = "log in again, then: kubectl auth whoami";
+    for (response, hint) in [
+        (failure(403, "Forbidden", "forbidden"), select_cluster),
+        (Response::Disconnect, select_cluster),
+        (failure(401, "Unauthorized", "Unauthorized"), log_in),
+    ] {
+        let api = FakeKubeApi::with_routes(vec![(ALL_CLUSTERS_URL.to_owned(), response)]);
+
+        let run = diagnose_with_api(&api, &[]);
+
+        assert_eq!(run.code, EXTERNAL, "{run:?}");
+        assert!(run.stderr.contains(&format!("hint: {hint}\n")), "{run:?}");
+    }
 }
 
 #[test]

@@ -74,6 +74,18 @@ fn a_cluster_beside_a_broken_kustomization_is_left_out_with_the_reason() {
 }
 
 #[test]
+fn the_hint_for_a_broken_plain_folder_names_the_file() {
+    let owner = flux("plain", "./plain");
+    let broken = format!("{CLUSTER}\npause: [\n");
+    let files = [("flux/plain.yaml", &*owner), ("plain/db.yaml", &*broken)];
+
+    let discovery = TestRepo::new(&files).discover();
+
+    let hint = discovery.unreadable_roots[&path("plain")].hint_text();
+    assert_eq!(hint.as_deref(), Some("correct `plain/db.yaml`"));
+}
+
+#[test]
 fn a_template_beside_the_overlays_is_left_out() {
     let discovery = TestRepo::new(&[
         ("base/cr.yaml", CLUSTER),
