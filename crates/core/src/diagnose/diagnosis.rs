@@ -213,25 +213,25 @@ fn build_diagnosis(
     }
 }
 
-/// Weakens a `Healthy` result if the cluster is paused or has no schedule: earlier successes then
-/// do not show that another backup will run.
+/// Weakens a `Healthy` result if the cluster is paused, has no schedule, or could not be read:
+/// earlier successes then do not show that another backup will run.
 fn downgrade_if_no_backup_is_due(leading: &mut Suspect, observed: &Observed) {
     if leading.cause != Cause::Healthy {
         return;
     }
 
-    let is_paused = observed
-        .cluster
-        .as_ref()
-        .is_some_and(|cluster| cluster.is_paused);
+    let Some(cluster) = &observed.cluster else {
+        leading.confidence = leading.confidence.min(Confidence::Likely);
+        return;
+    };
     let has_no_schedule = observed
         .backup_spec
         .as_ref()
         .is_some_and(|spec| spec.schedules.is_empty());
-    if is_paused || has_no_schedule {
+    if cluster.is_paused || has_no_schedule {
         leading.confidence = Confidence::Possible;
     }
-    if is_paused {
+    if cluster.is_paused {
         leading.cause = Cause::CannotTell;
         leading.advice = leading.cause.into();
     }

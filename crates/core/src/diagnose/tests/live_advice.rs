@@ -106,6 +106,23 @@ fn an_expired_certificate_is_an_outage_if_the_storage_has_worked() {
 }
 
 #[test]
+fn a_good_backup_is_not_certain_evidence_if_the_cluster_could_not_be_read() {
+    let verdict = |snapshot: &ClusterSnapshot| {
+        let leading = diagnose(&evidence(snapshot, "")).leading_suspect;
+        (leading.cause, leading.confidence)
+    };
+    let mut snapshot = snapshot(vec![backup(22, &json!({"state": "Succeeded"}))]);
+    let spec = &mut snapshot.cluster.as_mut().unwrap()["spec"]["backup"];
+    spec["pitr"]["enabled"] = false.into();
+    spec["schedule"] =
+        json!([{"name": "yearly", "schedule": "0 0 22 11 *", "storageName": "full"}]);
+    assert_eq!(verdict(&snapshot), (Cause::Healthy, Confidence::Certain));
+
+    snapshot.cluster = None;
+    assert_eq!(verdict(&snapshot), (Cause::Healthy, Confidence::Likely));
+}
+
+#[test]
 fn a_stuck_backup_is_named_with_its_age() {
     let mut snapshot = snapshot(vec![backup(20, &json!({"state": "Running"}))]);
     snapshot.pods.push(pod(
