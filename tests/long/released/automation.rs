@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::json::{assert_nothing_lost, find_lost_value};
 use super::recording::{read_or_record, read_or_record_json, run};
-use super::{V0_1_THIRD, V0_2, V0_3, V0_4};
+use super::{V0_1_THIRD, V0_2, V0_3, V0_4, V0_5};
 use crate::advance::pipelines::{Job, Pipeline, resumes_point_in_time_recovery};
 use crate::support::advance::world::World;
 use crate::support::exit_code::FOUND;
@@ -43,6 +43,7 @@ fn the_settings_lead_advance_to_each_site() {
     assert_settings_reach_each_site(V0_2);
     assert_settings_reach_each_site(V0_3);
     assert_settings_reach_each_site(V0_4);
+    assert_settings_reach_each_site(V0_5);
 }
 
 /// Returns the pipeline of a release, after an upgrade that changed only the archive.
@@ -138,6 +139,13 @@ fn each_job_of_0_4_runs() {
     assert_each_job_runs(V0_4);
 }
 
+#[test_with::executable(kustomize || kubectl)]
+#[test_with::executable(curl)]
+#[test]
+fn each_job_of_0_5_runs() {
+    assert_each_job_runs(V0_5);
+}
+
 /// Returns the names, labels and annotations with which `advance` remembers its tests and probes.
 fn read_test_backups(world: &World) -> Value {
     let mut backups = json!({});
@@ -218,6 +226,7 @@ fn advance_and_check_keep_their_json() {
         (V0_2, reports.len()),
         (V0_3, reports.len()),
         (V0_4, reports.len()),
+        (V0_5, reports.len()),
     ] {
         let recording = read_or_record(release, "outage.jsonl", |program| {
             let reports = play_outage(program).into_iter();
@@ -258,7 +267,10 @@ fn read_verdicts(program: &str) -> Value {
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn advance_keeps_its_verdicts() {
-    let released = read_or_record_json(V0_4, "verdicts.json", read_verdicts);
+    let current = read_verdicts(LEEWARD);
 
-    assert_nothing_lost(&released, &read_verdicts(LEEWARD));
+    for release in [V0_4, V0_5] {
+        let released = read_or_record_json(release, "verdicts.json", read_verdicts);
+        assert_nothing_lost(&released, &current);
+    }
 }

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::json::assert_nothing_lost;
 use super::recording::{read_or_record_json, run_in};
-use super::{V0_3, V0_4};
+use super::{V0_3, V0_4, V0_5};
 use crate::support::drill::{create_namespace, play_controllers};
 use crate::support::exit_code::FOUND;
 use crate::support::kube_api::{object_path, pxc_path};
@@ -129,8 +129,8 @@ fn check_drills(stored: &StoredSites, program: &str) -> [Value; 2] {
     })
 }
 
-fn read_recordings() -> [Drills; 2] {
-    [V0_3, V0_4].map(read_recording)
+fn read_recordings() -> [Drills; 3] {
+    [V0_3, V0_4, V0_5].map(read_recording)
 }
 
 fn read_recording(release: &str) -> Drills {

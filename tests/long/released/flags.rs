@@ -6,7 +6,7 @@ use clap::Arg;
 use clap::CommandFactory as _;
 use leeward::cli::CommandLine;
 
-use super::{V0_1_SECOND, V0_1_THIRD, V0_2, V0_3, V0_4, fixture};
+use super::{V0_1_SECOND, V0_1_THIRD, V0_2, V0_3, V0_4, V0_5, fixture};
 
 /// Lists the properties of an argument that a script can depend on.
 fn properties(arg: &Arg) -> BTreeSet<String> {
@@ -50,7 +50,7 @@ fn current_arguments() -> BTreeMap<String, BTreeSet<String>> {
 fn every_flag_keeps_its_variable_default_and_values() {
     let current = current_arguments();
     // Each line is a command, an argument, and that argument's properties.
-    let released = [V0_1_SECOND, V0_1_THIRD, V0_2, V0_3, V0_4]
+    let released = [V0_1_SECOND, V0_1_THIRD, V0_2, V0_3, V0_4, V0_5]
         .map(|release| std::fs::read_to_string(fixture(release, "flags.txt")).unwrap());
     assert!(!released.iter().any(String::is_empty));
 

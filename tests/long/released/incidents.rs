@@ -9,7 +9,7 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use super::json::find_lost_value;
-use super::{V0_1_SECOND, V0_1_THIRD, V0_2, V0_3, V0_4, fixture};
+use super::{V0_1_SECOND, V0_1_THIRD, V0_2, V0_3, V0_4, V0_5, fixture};
 use crate::support::repo::{TestRepo, copy_dir, kustomize_build};
 
 /// One run of the released program.
@@ -244,8 +244,63 @@ fn resume_and_failback_with_a_placeholder_as_the_endpoint() {
 }
 
 #[test]
+fn failover_and_failback_of_0_5() {
+    replay(V0_5, "failover");
+}
+
+#[test]
+fn buffer_and_failback_of_0_5() {
+    replay(V0_5, "buffer");
+}
+
+#[test]
+fn planned_move_and_cleanup_of_0_5() {
+    replay(V0_5, "move");
+}
+
+#[test]
+fn key_rotation_and_failback_of_0_5() {
+    replay(V0_5, "rotate");
+}
+
+#[test]
+fn repair_and_cleanup_of_0_5() {
+    replay(V0_5, "repair");
+}
+
+#[test]
+fn helm_release_of_0_5() {
+    replay(V0_5, "helm_release");
+}
+
+#[test]
+fn values_file_of_0_5() {
+    replay(V0_5, "helm_values");
+}
+
+#[test]
+fn ordered_targets_of_0_5() {
+    replay(V0_5, "ordered_targets");
+}
+
+#[test]
+fn settled_sources_of_0_5() {
+    replay(V0_5, "sources");
+}
+
+#[test]
+fn variable_endpoint_of_0_5() {
+    replay(V0_5, "variable_endpoint");
+}
+
+#[test]
+fn placeholder_endpoint_of_0_5() {
+    replay(V0_5, "placeholder_endpoint");
+}
+
+#[test]
 fn failover_and_failback_on_a_remote_base() {
-    for release in [V0_3, V0_4] {
+    for release in [V0_3, V0_4, V0_5] {
         // As in `record.sh`, the repository's own first commit plays the remote.
         let repo = TestRepo::empty();
         let setting = format!("url.{}.insteadOf", repo.path().display());

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::json::assert_nothing_lost;
 use super::recording::{read_or_record_json, run_in};
-use super::{V0_3, V0_4};
+use super::{V0_3, V0_4, V0_5};
 use crate::support::exit_code::REFUSED;
 use crate::support::http::Response;
 use crate::support::key_rotation::Rotation;
@@ -102,8 +102,8 @@ fn start_with_new_key(content: &str) -> Rotation {
     rotation
 }
 
-fn read_recordings() -> [KeyFile; 2] {
-    [V0_3, V0_4].map(read_recording)
+fn read_recordings() -> [KeyFile; 3] {
+    [V0_3, V0_4, V0_5].map(read_recording)
 }
 
 fn read_recording(release: &str) -> KeyFile {

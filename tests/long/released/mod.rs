@@ -27,6 +27,7 @@ const V0_1_THIRD: &str = "d70c08c5";
 const V0_2: &str = "6516bf4e";
 const V0_3: &str = "880db46f";
 const V0_4: &str = "0dda16d9";
+const V0_5: &str = "86f56057";
 
 /// Returns the path of a file that `release` wrote.
 fn fixture(release: &str, name: &str) -> PathBuf {

@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::json::assert_nothing_lost;
 use super::recording::{read_or_record_json, run};
-use super::{V0_2, V0_3, V0_4};
+use super::{V0_2, V0_3, V0_4, V0_5};
 use crate::advance::refused_key::{RefusedKey, only_encrypted_key};
 use crate::support::repo::LEEWARD;
 
@@ -143,7 +143,7 @@ fn assert_merged_key_is_awaited(released: &Rotation) {
 fn key_keeps_its_json_and_advance_waits_for_the_released_key() {
     let current = propose_rotation(LEEWARD);
 
-    for release in [V0_2, V0_3, V0_4] {
+    for release in [V0_2, V0_3, V0_4, V0_5] {
         let released = read_or_record_json(release, "rotation.json", propose_rotation);
 
         assert_nothing_lost(&released.report, &current.report);
