@@ -31,13 +31,8 @@ fn cargo_variable(name: &str) -> String {
     std::env::var(name).unwrap_or_default()
 }
 
-/// Returns the commit that `cargo package` recorded or, in a checkout, the commit of `HEAD`.
+/// Returns the commit of `HEAD`.
 fn find_commit(root: &Path) -> Option<String> {
-    if let Some(text) = read_and_watch(&root.join(".cargo_vcs_info.json")) {
-        // The file contains `"sha1": "ID"`.
-        let (_, rest) = text.split_once("\"sha1\"")?;
-        return parse_commit_id(rest.split('"').nth(1)?);
-    }
     let git_dir = find_git_dir(root)?;
     let head = read_and_watch(&git_dir.join("HEAD"))?;
     let Some(ref_name) = head.strip_prefix("ref: ") else {
@@ -128,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn finds_the_commit_of_a_linked_work_tree_and_of_a_package() {
+    fn finds_the_commit_of_a_linked_work_tree() {
         let temp_dir = tempfile::tempdir().unwrap();
         let root = temp_dir.path();
         write(
@@ -149,13 +144,6 @@ mod tests {
         write(root, "main/.git/refs/heads/other", ID);
 
         assert_eq!(find_commit(&root.join("linked")).as_deref(), Some(ID));
-
-        write(
-            root,
-            "package/.cargo_vcs_info.json",
-            &format!("{{\n  \"git\": {{\n    \"sha1\": \"{ID}\"\n  }}\n}}\n"),
-        );
-        assert_eq!(find_commit(&root.join("package")).as_deref(), Some(ID));
     }
 
     #[test]

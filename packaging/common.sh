@@ -27,9 +27,9 @@ require_kubectl() {
     command -v kubectl >/dev/null || fail 'kubectl is not in PATH (see tests/real/tools/install.sh)'
 }
 
-# Prints the version of the package `leeward` in Cargo.toml.
+# Prints the version in Cargo.toml.
 crate_version() {
-    sed -n '/^\[package\]/,/^\[/s/^version = "\(.*\)"$/\1/p' "$checkout/Cargo.toml"
+    sed -n '/^\[workspace\.package\]/,/^\[/s/^version = "\(.*\)"$/\1/p' "$checkout/Cargo.toml"
 }
 
 # Creates the folder `$work`, which is removed when the script exits.

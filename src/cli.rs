@@ -3,9 +3,6 @@
 //! clap turns the doc comments of commands, flags and values into help text. Scripts depend on the
 //! names of flags and variables (see `docs/reference/command-line.md`). Field names are clap's
 //! argument ids, which other modules refer to.
-//!
-//! The program parses a `CommandLine`. [`Cli`] is its released form, which has only the commands and
-//! flags of version 0.4.0.
 
 mod advance;
 mod api_server;
@@ -13,7 +10,6 @@ mod backups;
 mod build;
 mod check;
 mod command_line;
-mod compat;
 mod demo;
 mod diagnose;
 mod drill;
@@ -44,37 +40,33 @@ mod withdraw;
 #[cfg(test)]
 mod tests;
 
-pub use advance::AdvanceArgs;
-pub use api_server::ApiServerArgs;
-#[doc(hidden)]
-pub use backups::BackupsFlags;
-pub use build::{BuildArgs, BuilderArgs, LoadRestrictor};
-pub use check::CheckArgs;
-#[doc(hidden)]
-pub use command_line::{CommandArgs, CommandLine};
-pub use compat::{BackupsArgs, Cli, CliCommand, PreviewArgs};
-pub use demo::DemoArgs;
-pub use diagnose::{AccessArgs, DiagnoseArgs, EvidenceArgs, SubjectArgs};
-#[doc(hidden)]
-pub use drill::DrillArgs;
-pub use init::{InitArgs, RbacArgs, SetupArgs};
-pub use key::KeyArgs;
-pub use output::{Color, Format};
-#[doc(hidden)]
-pub use preview::PreviewFlags;
-pub use preview::{ChangeArgs, DryRunArg, LiveArgs, SecretsArg};
-pub use probe::ProbeArgs;
-pub use publish::{CommentArgs, PipelineArgs, PullArgs, PushArgs};
-pub use recovery::{
-    Activation, IncidentArgs, PlanArgs, ProposeArgs, RecoveryArgs, RepairArgs, RepositoryArgs,
-    SelectionArgs, TargetArgs,
+pub(crate) use advance::AdvanceArgs;
+pub(crate) use api_server::ApiServerArgs;
+pub(crate) use backups::BackupsArgs;
+pub(crate) use build::{BuildArgs,  };
+pub(crate) use check::CheckArgs;
+pub(crate) use command_line::{CommandArgs, CommandLine};
+pub use command_line::command_definition;
+pub use parse::validate_arguments;
+pub(crate) use demo::DemoArgs;
+pub(crate) use diagnose::{ DiagnoseArgs,  };
+pub(crate) use drill::DrillArgs;
+pub(crate) use init::{InitArgs, RbacArgs, };
+pub(crate) use key::KeyArgs;
+pub(crate) use output::{Color, Format};
+pub(crate) use preview::PreviewArgs;
+pub(crate) use preview::{  SecretsArg};
+pub(crate) use probe::ProbeArgs;
+pub(crate) use publish::{CommentArgs, PipelineArgs,  };
+pub(crate) use recovery::{
+    Activation, IncidentArgs, PlanArgs, ProposeArgs, RecoveryArgs,  
+     TargetArgs,
 };
-pub use repeat::repeat_flags;
-pub use schema::SchemaArg;
-pub use status::{ClockArgs, IncidentFilterArgs, StatusArgs, StatusForgeArgs};
-#[doc(hidden)]
-pub use typed_flags::TypedCommand;
-pub use verify::{
-    BackupArgs, ProposalArgs, VerifyArgs, VerifyLiveArgs, VerifySecretsArg, WaitArgs,
+pub(crate) use repeat::repeat_flags;
+pub(crate) use schema::SchemaArg;
+pub(crate) use status::{  StatusArgs, };
+pub(crate) use typed_flags::TypedCommand;
+pub(crate) use verify::{
+      VerifyArgs,  VerifySecretsArg, 
 };
-pub use withdraw::WithdrawArgs;
+pub(crate) use withdraw::WithdrawArgs;

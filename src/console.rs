@@ -2,7 +2,7 @@
 //! these streams.
 
 mod abbreviate;
-pub mod progress;
+pub(crate) mod progress;
 
 use std::fs::File;
 use std::io::{ErrorKind, IsTerminal as _, Write as _};
@@ -13,20 +13,20 @@ use anstream::{AutoStream, ColorChoice};
 use owo_colors::OwoColorize as _;
 
 use crate::cli::Color;
-use crate::report::{Style, StyledText};
+use leeward_core::report::{Style, StyledText};
 
 /// An answer that the user can pick at a prompt.
-pub struct Choice {
-    pub name: String,
-    pub description: String,
+pub(crate) struct Choice {
+    pub(crate) name: String,
+    pub(crate) description: String,
 }
 
-pub struct Console {
+pub(crate) struct Console {
     color_choice: ColorChoice,
 }
 
 impl Console {
-    pub fn new(color: Color) -> Self {
+    pub(crate) fn new(color: Color) -> Self {
         let color_choice = match color {
             Color::Auto => ColorChoice::Auto,
             Color::Always => ColorChoice::Always,
@@ -39,7 +39,7 @@ impl Console {
     ///
     /// # Errors
     /// Fails if stdout cannot be written. A closed pipe is not a failure.
-    pub fn print(&self, text: &str) -> std::io::Result<()> {
+    pub(crate) fn print(&self, text: &str) -> std::io::Result<()> {
         progress::finish();
         let mut stream = AutoStream::new(std::io::stdout(), self.color_choice).lock();
         match stream
@@ -51,29 +51,26 @@ impl Console {
         }
     }
 
-    pub fn note(&self, text: &str) {
+    pub(crate) fn note(&self, text: &str) {
         self.write_line(&format!("{} {text}", "note:".cyan()));
     }
 
-    #[doc(hidden)]
-    pub fn warning(&self, text: &str) {
+    pub(crate) fn warning(&self, text: &str) {
         self.write_line(&format!("{} {text}", "warning:".yellow()));
     }
 
     /// Writes the command that follows an error.
-    #[doc(hidden)]
-    pub fn next_command(&self, line: &str) {
+    pub(crate) fn next_command(&self, line: &str) {
         self.write_line(&format!("{} {line}", "Next:".cyan()));
     }
 
     /// Like [`Self::error`], in at most five lines.
-    #[doc(hidden)]
-    pub fn short_error(&self, causes: &[String], hint: Option<&str>) {
+    pub(crate) fn short_error(&self, causes: &[String], hint: Option<&str>) {
         self.error(&abbreviate::abbreviate(causes.to_vec(), hint), hint);
     }
 
     /// Writes an error, its causes (outermost first) and a hint.
-    pub fn error(&self, causes: &[String], hint: Option<&str>) {
+    pub(crate) fn error(&self, causes: &[String], hint: Option<&str>) {
         for (index, text) in causes.iter().enumerate() {
             let label = if index == 0 { "error:" } else { "caused by:" };
             self.write_line(&format!("{} {text}", label.red()));
@@ -99,13 +96,12 @@ impl Console {
     }
 
     /// Returns whether stdout and stderr both go to a terminal.
-    pub fn shares_terminal() -> bool {
+    pub(crate) fn shares_terminal() -> bool {
         std::io::stdout().is_terminal() && std::io::stderr().is_terminal()
     }
 
     /// Returns whether stdout and stderr both go to a terminal, or to the same pipe or file.
-    #[doc(hidden)]
-    pub fn shares_destination() -> bool {
+    pub(crate) fn shares_destination() -> bool {
         let identify = |stream: BorrowedFd<'_>| {
             let metadata = File::from(stream.try_clone_to_owned().ok()?)
                 .metadata()
@@ -118,7 +114,7 @@ impl Console {
     }
 
     /// Waits for Enter if a user is at the terminal.
-    pub fn pause(&self) {
+    pub(crate) fn pause(&self) {
         if is_interactive() && std::io::stdout().is_terminal() {
             self.write("Press Enter to go on. ");
             drop(std::io::stdin().read_line(&mut String::new()));
@@ -128,7 +124,7 @@ impl Console {
     /// Asks the user to pick one of `choices`, by number or by name, and returns its index.
     ///
     /// Returns `None` if the session is not interactive or the input is empty.
-    pub fn pick(&self, question: &str, choices: &[Choice]) -> Option<usize> {
+    pub(crate) fn pick(&self, question: &str, choices: &[Choice]) -> Option<usize> {
         if choices.is_empty() || !is_interactive() {
             return None;
         }
@@ -173,7 +169,7 @@ impl Console {
 }
 
 /// Returns the text with ANSI colours. The console strips them if they are not wanted.
-pub fn to_ansi(text: &StyledText) -> String {
+pub(crate) fn to_ansi(text: &StyledText) -> String {
     let spans = text.spans().map(|(style, span)| match style {
         Style::Plain => span.to_owned(),
         Style::Added => span.green().to_string(),

@@ -1,50 +1,24 @@
 //! leeward moves the backups of Percona XtraDB Cluster to another storage by pull request when
 //! their storage fails.
 //!
-//! The pure decisions are in `leeward_core`, whose modules are re-exported here. This crate adds
-//! the I/O:
+//! This crate is the program. It connects the decisions in [`leeward_core`] with the external
+//! systems in [`leeward_adapters`], and exports only what `main` and the tests need.
 //!
-//! - The adapters [`git`], [`builder`], [`kubernetes`], [`forge`] and [`s3`] talk to external
-//!   systems.
+//! - `program` is one run: `cli` parses the command line, `commands` calls a workflow, and
+//!   `console` prints the result.
+//! - `workflow` combines the state with the decisions.
 //! - `state` reads the repository and connects to the clusters, once for each command.
-//! - [`workflow`] combines that state with the decisions.
-//! - [`cli`] parses the command line, [`commands`] calls the workflows, and [`console`] prints the
-//!   results.
-//!
-//! The other modules support these:
-//!
-//! - `net` sends HTTP requests, `system` writes files and runs other programs, and `threads` runs
-//!   work in parallel.
-//! - `errors` converts errors, and [`verbose`] logs each request.
+//! - `verbose` logs each request.
 //! - `stand_ins` has the servers of the demo.
-//! - `compat` has the released items that leeward no longer uses.
-//!
-//! Items that are hidden from this documentation are not an interface, and can change in any release.
 
-pub mod builder;
-pub mod cli;
-pub mod commands;
-mod compat;
-pub mod console;
-mod errors;
-pub mod forge;
-pub mod git;
-pub mod kubernetes;
-mod net;
-pub mod s3;
+mod cli;
+mod commands;
+mod console;
+mod program;
 mod stand_ins;
 mod state;
-mod system;
-mod threads;
-pub mod verbose;
-pub mod workflow;
+mod verbose;
+mod workflow;
 
-pub use leeward_core::{
-    advance, backups, diagnose, discovery, failure, fleet, integrity, lifecycle, model, plan,
-    preview, publish, readiness, redact, render, report, setup, suggestion, verify,
-};
-use leeward_core::{
-    backup_review, direct_script, drill, keys, next_step, source_proof, version_check,
-};
-/// The built-in implementation of kustomize.
-pub use leeward_kustomize as kustomize;
+pub use cli::{command_definition, validate_arguments};
+pub use program::run;

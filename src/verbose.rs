@@ -26,37 +26,26 @@ const PROGRESS_DELAY: Duration = Duration::from_secs(1);
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Receives the spans and events of this process. Call one of the methods that install it, once.
-#[doc(hidden)]
 #[derive(Clone, Default)]
-pub struct Tracer {
+pub(crate) struct Tracer {
     calls: Arc<Mutex<TrackedCalls>>,
     notes: Arc<Mutex<BTreeSet<String>>>,
 }
 
-/// Logs a numbered line when each call starts and another when it ends, which shows the call that
-/// hangs.
-pub fn log_calls(log: impl Fn(&str) + Send + Sync + 'static) {
-    Tracer::default().install_with_log(log);
-}
-
-/// Starts a thread that regularly passes the most recent unfinished call to `show`.
-pub fn report_latest_call(show: impl Fn(&str) + Send + 'static) {
-    Tracer::default().install_with_progress(show);
-}
-
 impl Tracer {
     /// Collects only the notes.
-    pub fn install(&self) {
+    pub(crate) fn install(&self) {
         self.to_subscriber(Level::WARN, |_| {}).init();
     }
 
-    /// Also does what [`log_calls`] describes.
-    pub fn install_with_log(&self, log: impl Fn(&str) + Send + Sync + 'static) {
+    /// Also logs a numbered line when each call starts and another when it ends, which shows the
+    /// call that hangs.
+    pub(crate) fn install_with_log(&self, log: impl Fn(&str) + Send + Sync + 'static) {
         self.to_subscriber(Level::TRACE, log).init();
     }
 
-    /// Also does what [`report_latest_call`] describes.
-    pub fn install_with_progress(&self, show: impl Fn(&str) + Send + 'static) {
+    /// Also starts a thread that regularly passes the most recent unfinished call to `show`.
+    pub(crate) fn install_with_progress(&self, show: impl Fn(&str) + Send + 'static) {
         self.install_with_log(|_| {});
 
         let calls = Arc::clone(&self.calls);
@@ -72,7 +61,7 @@ impl Tracer {
     }
 
     /// Returns each distinct note so far.
-    pub fn notes(&self) -> Vec<String> {
+    pub(crate) fn notes(&self) -> Vec<String> {
         lock(&self.notes).iter().cloned().collect()
     }
 
@@ -81,6 +70,7 @@ impl Tracer {
         level: Level,
         log: impl Fn(&str) + Send + Sync + 'static,
     ) -> impl Subscriber + Send + Sync + 'static {
+        // The target is a prefix, so it selects all crates of leeward.
         let only_leeward = Targets::new().with_target("leeward", level);
         let tracer = self.clone();
         tracing_subscriber::registry()

@@ -53,8 +53,6 @@ jobs:
       - uses: actions/checkout@v6
         with:
           persist-credentials: false
-          # The group `semver` reads the commit of the last release.
-          fetch-depth: 0
       - uses: mamba-org/setup-micromamba@v2
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
@@ -70,11 +68,9 @@ jobs:
         uses: actions/cache@v5
         with:
           # Each Go module has a folder NAME-HASH. Prebuilt packages are large, and quick to install.
-          path: |
-            ~/.cache/leeward-testbed/*-*
-            ~/.cache/leeward-semver
-          key: programs-${{ hashFiles('tests/real/tools/**', 'tests/semver/run') }}-${{ matrix.group }}
-          restore-keys: programs-${{ hashFiles('tests/real/tools/**', 'tests/semver/run') }}-ci
+          path: ~/.cache/leeward-testbed/*-*
+          key: programs-${{ hashFiles('tests/real/tools/**') }}-${{ matrix.group }}
+          restore-keys: programs-${{ hashFiles('tests/real/tools/**') }}-ci
       - name: Run the checks
         env:
           GROUP: ${{ matrix.group }}

@@ -10,30 +10,30 @@ use super::build::BuilderArgs;
 use super::duration::seconds_in;
 use super::help::describe_context;
 use super::shared_variables::DryRunParser;
-use crate::forge;
+use leeward_adapters::forge;
 
 /// Arguments of `advance`.
 #[derive(Debug, Clone, Args)]
 #[command(mut_args = describe_context("Look only at the clusters of this kubeconfig context [default: all contexts of leeward.yaml]"))]
-pub struct AdvanceArgs {
+pub(crate) struct AdvanceArgs {
     #[command(flatten)]
-    pub mode: AdvanceModeArgs,
+    pub(crate) mode: AdvanceModeArgs,
 
     /// The GitOps repository, or a folder in it
     #[arg(long, env = "LEEWARD_REPO", value_name = "DIR", default_value = ".")]
     #[arg(help_heading = "Repository")]
-    pub repo: PathBuf,
+    pub(crate) repo: PathBuf,
 
     /// Branch that changes are merged into [default: the remote's default branch]
     #[arg(long, env = "LEEWARD_BASE", value_name = "BRANCH")]
     #[arg(help_heading = "Repository")]
-    pub base: Option<String>,
+    pub(crate) base: Option<String>,
 
     #[command(flatten)]
-    pub builder: BuilderArgs,
+    pub(crate) builder: BuilderArgs,
 
     #[command(flatten)]
-    pub api_server: ApiServerArgs,
+    pub(crate) api_server: ApiServerArgs,
 
     /// Probe storages and check backups with the keys in their Secrets [default: `readSecrets` of
     /// leeward.yaml]
@@ -41,46 +41,46 @@ pub struct AdvanceArgs {
     /// Each Secret is read by its name. Values are never shown.
     #[arg(long, env = "LEEWARD_READ_SECRETS", value_parser = BoolishValueParser::new())]
     #[arg(help_heading = "Kubernetes")]
-    pub read_secrets: bool,
+    pub(crate) read_secrets: bool,
 
     /// Whether `--read-secrets` or its variable is set, even to false.
     #[arg(skip)]
-    pub has_secrets_flag: bool,
+    pub(crate) has_secrets_flag: bool,
 
     #[command(flatten)]
-    pub pull: AdvancePullArgs,
+    pub(crate) pull: AdvancePullArgs,
 }
 
 /// Selects whether to write, and whether to repeat the run.
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Run")]
-pub struct AdvanceModeArgs {
+pub(crate) struct AdvanceModeArgs {
     /// Show what would be done, and only fetch
     #[arg(long, env = "LEEWARD_DRY_RUN", value_parser = DryRunParser)]
-    pub dry_run: bool,
+    pub(crate) dry_run: bool,
 
     /// Repeat the run until a person has to approve or decide something
     #[arg(long, env = "LEEWARD_WAIT", value_parser = BoolishValueParser::new())]
-    pub wait: bool,
+    pub(crate) wait: bool,
 
     /// With --wait, stop waiting after this time
     #[arg(long, env = "LEEWARD_WAIT_TIMEOUT", value_name = "TIME")]
     #[arg(default_value_t = 3600, value_parser = seconds_in(0..=604_800))]
-    pub wait_timeout: u64,
+    pub(crate) wait_timeout: u64,
 }
 
 /// Controls the pull requests that a run opens.
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Pull request")]
-pub struct AdvancePullArgs {
+pub(crate) struct AdvancePullArgs {
     /// Git remote [default: that of the checked-out branch, else origin, else the only one]
     #[arg(long, env = "LEEWARD_REMOTE", value_name = "NAME")]
-    pub remote: Option<String>,
+    pub(crate) remote: Option<String>,
 
     /// Service that hosts the repository [default: `forge` of leeward.yaml, else detected from the
     /// remote's address and the pipeline's variables]
     #[arg(long, env = "LEEWARD_FORGE")]
-    pub forge: Option<forge::ForgeKind>,
+    pub(crate) forge: Option<forge::ForgeKind>,
 
     /// Request a review from this user, repeatable [default: `reviewers` of leeward.yaml]
     #[arg(
@@ -89,9 +89,9 @@ pub struct AdvancePullArgs {
         value_name = "USER",
         value_delimiter = ','
     )]
-    pub reviewer: Vec<String>,
+    pub(crate) reviewer: Vec<String>,
 
     /// Do not sign commits, even if Git is configured to
     #[arg(long, env = "LEEWARD_NO_SIGN", value_parser = BoolishValueParser::new())]
-    pub no_sign: bool,
+    pub(crate) no_sign: bool,
 }

@@ -21,17 +21,17 @@ const CONTEXT_HELP: &str =
 /// Arguments of `backups`.
 #[derive(Debug, Clone, Args, Serialize)]
 #[command(mut_args = describe_context(CONTEXT_HELP))]
-pub struct BackupsFlags {
+pub(crate) struct BackupsArgs {
     #[command(flatten)]
     #[serde(flatten)]
-    pub api_server: ApiServerArgs,
+    pub(crate) api_server: ApiServerArgs,
 
     /// Only this cluster [default: all; with --copy-to, the only one]
     ///
     /// CLUSTER is `[ROOT:][NAMESPACE/]NAME`. ROOT is the folder that deploys the cluster.
     #[arg(long, env = "LEEWARD_CLUSTER", value_name = "CLUSTER")]
     #[arg(help_heading = "Backups")]
-    pub cluster: Option<String>,
+    pub(crate) cluster: Option<String>,
 
     /// Show, verify or copy only the backups on this storage, repeatable
     #[arg(
@@ -41,7 +41,7 @@ pub struct BackupsFlags {
         value_delimiter = ','
     )]
     #[arg(help_heading = "Backups")]
-    pub storage: Vec<String>,
+    pub(crate) storage: Vec<String>,
 
     /// Use the keys in the storages' Secrets, to verify backups or show their sizes [default:
     /// `readSecrets` of leeward.yaml]
@@ -49,11 +49,11 @@ pub struct BackupsFlags {
     /// Each Secret is read by its name. Values are never shown.
     #[arg(long, env = "LEEWARD_READ_SECRETS", value_parser = BoolishValueParser::new())]
     #[arg(help_heading = "Backups")]
-    pub read_secrets: bool,
+    pub(crate) read_secrets: bool,
 
     #[command(flatten)]
     #[serde(flatten)]
-    pub verification: BackupVerificationArgs,
+    pub(crate) verification: BackupVerificationArgs,
 
     /// Print a script that copies backups to TARGET
     ///
@@ -66,7 +66,7 @@ pub struct BackupsFlags {
         value_name = "TARGET",
         help_heading = "Copy"
     )]
-    pub copy_to: Option<String>,
+    pub(crate) copy_to: Option<String>,
 
     /// The older name of --copy-endpoint
     #[arg(
@@ -77,7 +77,7 @@ pub struct BackupsFlags {
         help_heading = "Copy"
     )]
     #[arg(hide = true)]
-    pub endpoint: Vec<String>,
+    pub(crate) endpoint: Vec<String>,
 
     /// Address at which the script reaches a storage, such as an Ingress, repeatable
     ///
@@ -87,12 +87,12 @@ pub struct BackupsFlags {
     #[arg(long, env = "LEEWARD_COPY_ENDPOINT", value_delimiter = ',')]
     #[arg(value_name = "[STORAGE=]URL", help_heading = "Copy")]
     #[serde(skip)]
-    pub copy_endpoint: Vec<String>,
+    pub(crate) copy_endpoint: Vec<String>,
 
     /// The GitOps repository, or a folder in it
     #[arg(long, env = "LEEWARD_REPO", value_name = "DIR")]
     #[arg(help_heading = "Repository", default_value = ".")]
-    pub repo: PathBuf,
+    pub(crate) repo: PathBuf,
 
     /// Git revision to read leeward.yaml from [default: the remote's default branch, else the
     /// checked-out one]
@@ -102,13 +102,13 @@ pub struct BackupsFlags {
         value_name = "REV",
         help_heading = "Repository"
     )]
-    pub base: Option<String>,
+    pub(crate) base: Option<String>,
 
     /// Time limit for each external call [default: 60]
     #[arg(long, env = "LEEWARD_TIMEOUT", value_name = "DURATION")]
     #[arg(value_parser = seconds_in(1..=86_400), help_heading = "Backups")]
     #[serde(skip)]
-    pub timeout: Option<u64>,
+    pub(crate) timeout: Option<u64>,
 
     /// Print a script that deletes the backups that are no longer needed
     ///
@@ -120,25 +120,25 @@ pub struct BackupsFlags {
     #[arg(long, value_name = "BACKUP", num_args = 0..=1, value_delimiter = ',')]
     #[arg(help_heading = "Delete")]
     #[serde(skip)]
-    pub delete_script: Option<Vec<String>>,
+    pub(crate) delete_script: Option<Vec<String>>,
 
     /// Not a flag. The parser stores `"--copy-to"` here if the user typed it without `--context` or
     /// `--kubeconfig`. Copying must not rely on the current context, so the command then fails
     /// unless `leeward.yaml` names one.
     #[arg(skip)]
-    pub flag_without_context: Option<String>,
+    pub(crate) flag_without_context: Option<String>,
 }
 
 /// The flags of `backups --verify`.
 #[derive(Debug, Clone, Args, Serialize)]
-pub struct BackupVerificationArgs {
+pub(crate) struct BackupVerificationArgs {
     /// Check that each backup is complete and that the binlogs continue it
     ///
     /// Names the backup to restore, the times that can be restored, and each gap in the binlogs.
     /// Exits with 1 on damage, and with 4 if something could not be checked.
     #[arg(long, env = "LEEWARD_VERIFY", value_parser = BoolishValueParser::new())]
     #[arg(help_heading = "Verify")]
-    pub verify: bool,
+    pub(crate) verify: bool,
 
     /// Download every chunk and verify its checksum
     ///
@@ -146,7 +146,7 @@ pub struct BackupVerificationArgs {
     /// which the storage reports no checksum.
     #[arg(long, env = "LEEWARD_DEEP", value_parser = BoolishValueParser::new())]
     #[arg(help_heading = "Verify")]
-    pub deep: bool,
+    pub(crate) deep: bool,
 
     /// File with keys that can list and read the objects [default: `AWS_ACCESS_KEY_ID` and
     /// `AWS_SECRET_ACCESS_KEY`]
@@ -154,38 +154,38 @@ pub struct BackupVerificationArgs {
     /// The keys go to only one server. If the backups are on several, select one with --storage.
     #[arg(long, env = "LEEWARD_CREDENTIALS", value_name = "FILE")]
     #[arg(help_heading = "Verify")]
-    pub credentials: Option<PathBuf>,
+    pub(crate) credentials: Option<PathBuf>,
 
     /// PEM file with the CA of --url, or of a storage that has a `caBundle`
     #[arg(long, env = "LEEWARD_CA_FILE", value_name = "FILE")]
     #[arg(help_heading = "Verify")]
-    pub ca_file: Option<PathBuf>,
+    pub(crate) ca_file: Option<PathBuf>,
 
     /// Verify the backups at this URL, without Git and Backup objects
     ///
     /// The URL names a bucket, a folder or one backup: `https://HOST/BUCKET[/PATH]`, or
     /// `s3://BUCKET[/PATH]` with --region for Amazon S3. If HOST is a Service, add --context.
     #[arg(long, env = "LEEWARD_URL", help_heading = "Verify")]
-    pub url: Option<String>,
+    pub(crate) url: Option<String>,
 
     /// Bucket or folder with the binlogs [default: the value of --url]
     #[arg(long, env = "LEEWARD_BINLOGS_URL", value_name = "URL")]
     #[arg(help_heading = "Verify")]
-    pub binlogs_url: Option<String>,
+    pub(crate) binlogs_url: Option<String>,
 
     /// File with the keys for --binlogs-url, required if that is on another server
     #[arg(long, env = "LEEWARD_BINLOGS_CREDENTIALS", value_name = "FILE")]
     #[arg(help_heading = "Verify")]
-    pub binlogs_credentials: Option<PathBuf>,
+    pub(crate) binlogs_credentials: Option<PathBuf>,
 
     /// Region of --url [default: the one in its host name, else us-east-1]
     #[arg(long, env = "LEEWARD_REGION", help_heading = "Verify")]
-    pub region: Option<String>,
+    pub(crate) region: Option<String>,
 
     /// Accept any certificate from --url, as `verifyTLS: false` does
     #[arg(long, env = "LEEWARD_NO_VERIFY_TLS", value_parser = BoolishValueParser::new())]
     #[arg(help_heading = "Verify")]
-    pub no_verify_tls: bool,
+    pub(crate) no_verify_tls: bool,
 
     /// Write restore manifests for the complete backups at --url to this file
     ///
@@ -194,10 +194,10 @@ pub struct BackupVerificationArgs {
     /// --cluster NAMESPACE/NAME.
     #[arg(long, env = "LEEWARD_RESTORE_MANIFEST", value_name = "FILE")]
     #[arg(help_heading = "Verify")]
-    pub restore_manifest: Option<PathBuf>,
+    pub(crate) restore_manifest: Option<PathBuf>,
 
     /// Secret with which a restore reads --url [default: the one stored with a copy]
     #[arg(long, env = "LEEWARD_CREDENTIALS_SECRET", value_name = "NAME")]
     #[arg(help_heading = "Verify")]
-    pub credentials_secret: Option<String>,
+    pub(crate) credentials_secret: Option<String>,
 }

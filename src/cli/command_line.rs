@@ -8,8 +8,8 @@ use jiff::Timestamp;
 
 use super::help::{self, CommandGroups as _};
 use super::{
-    AdvanceArgs, BackupsFlags, BuildArgs, CheckArgs, Color, DemoArgs, DiagnoseArgs, DrillArgs,
-    Format, InitArgs, KeyArgs, PlanArgs, PreviewFlags, ProposeArgs, RbacArgs, SchemaArg,
+    AdvanceArgs, BackupsArgs, BuildArgs, CheckArgs, Color, DemoArgs, DiagnoseArgs, DrillArgs,
+    Format, InitArgs, KeyArgs, PlanArgs, PreviewArgs, ProposeArgs, RbacArgs, SchemaArg,
     StatusArgs, TypedCommand, VerifyArgs, WithdrawArgs,
 };
 use crate::state::RepositoryOptions;
@@ -25,43 +25,48 @@ pub(super) const VERSION: &str = concat!(
 /// Building the definition of the command line takes longer than most of a run, so it is done once.
 pub(super) static PROGRAM: LazyLock<clap::Command> = LazyLock::new(CommandLine::command);
 
+/// Returns the definition of all commands and flags.
+pub fn command_definition() -> clap::Command {
+    CommandLine::command()
+}
+
 /// Move Percona XtraDB Cluster backups off a failed storage, by pull request
 #[derive(Debug, Parser)]
 #[command(name = "leeward", version, long_version = VERSION, propagate_version = true, arg_required_else_help = true)]
 #[command(mut_args = help::group_output_flag, mut_subcommands = help::arrange, group_commands())]
-pub struct CommandLine {
+pub(crate) struct CommandLine {
     #[command(subcommand)]
-    pub command: CommandArgs,
+    pub(crate) command: CommandArgs,
 
     /// Output format
     #[arg(long, global = true, value_enum, default_value_t = Format::Text, env = "LEEWARD_FORMAT", hide_env = true)]
-    pub format: Format,
+    pub(crate) format: Format,
 
     /// Print the full report
     ///
     /// It has all findings, differences, files and evidence.
     #[arg(long, global = true, value_parser = BoolishValueParser::new(), env = "LEEWARD_DETAILS", hide_env = true)]
-    pub details: bool,
+    pub(crate) details: bool,
 
     /// When to use colour
     #[arg(long, global = true, value_enum, default_value_t = Color::Auto, env = "LEEWARD_COLOR", hide_env = true)]
-    pub color: Color,
+    pub(crate) color: Color,
 
     /// Show each request, build, wait and git run on stderr, with its time
     #[arg(short, long, global = true, value_parser = BoolishValueParser::new(), env = "LEEWARD_VERBOSE", hide_env = true)]
-    pub verbose: bool,
+    pub(crate) verbose: bool,
 
     /// The current time, RFC 3339, so that a run can be repeated byte for byte
     #[arg(long, global = true, env = "LEEWARD_NOW", hide = true)]
-    pub now: Option<Timestamp>,
+    pub(crate) now: Option<Timestamp>,
 
     /// Whether a flag or a variable allows or forbids reading Secrets.
     #[arg(skip)]
-    pub has_secrets_flag: bool,
+    pub(crate) has_secrets_flag: bool,
 
     /// The command as the user has typed it, for the commands that leeward suggests.
     #[arg(skip)]
-    pub typed: TypedCommand,
+    pub(crate) typed: TypedCommand,
 }
 
 impl CommandLine {
@@ -76,7 +81,7 @@ impl CommandLine {
 }
 
 #[derive(Debug, Subcommand)]
-pub enum CommandArgs {
+pub(crate) enum CommandArgs {
     /// Take the next safe step of every outage
     Advance(Box<AdvanceArgs>),
     /// Check that each cluster can be restored and could fail over
@@ -99,7 +104,7 @@ pub enum CommandArgs {
     /// Start a recovery: commit it, and with --pr open a pull request
     Propose(Box<ProposeArgs>),
     /// Show what merging changes in the live cluster
-    Preview(Box<PreviewFlags>),
+    Preview(Box<PreviewArgs>),
     /// Check that backups succeed on the new storage after the merge
     Verify(Box<VerifyArgs>),
     /// List open incidents, the time left and the next command
@@ -107,7 +112,7 @@ pub enum CommandArgs {
     /// Close the pull request of a proposal and remove its branch
     Withdraw(WithdrawArgs),
     /// List or verify backups, or print a script to copy or delete them
-    Backups(Box<BackupsFlags>),
+    Backups(Box<BackupsArgs>),
     /// Create and test a key for a storage, or disable the old one
     Key(Box<KeyArgs>),
     /// Print the JSON Schema of leeward.yaml or of a command's output
@@ -144,7 +149,7 @@ pub enum CommandArgs {
 impl CommandArgs {
     /// Returns the name of the command as the user types it. The overview counts as `status`,
     /// whose arguments it has.
-    pub fn name(&self) -> &'static str {
+    pub(crate) fn name(&self) -> &'static str {
         match self {
             Self::Advance(_) => "advance",
             Self::Check(_) => "check",
@@ -169,7 +174,7 @@ impl CommandArgs {
     }
 
     /// Returns whether the command shows what it waits for, instead of its latest request.
-    pub fn reports_own_progress(&self) -> bool {
+    pub(crate) fn reports_own_progress(&self) -> bool {
         match self {
             Self::Drill(args) => args.wait,
             Self::Verify(_) => true,

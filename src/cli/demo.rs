@@ -6,8 +6,8 @@ use clap::Args;
 
 /// Arguments of `demo`.
 #[derive(Debug, Args)]
-pub struct DemoArgs {
+pub(crate) struct DemoArgs {
     /// Folder for the demo's files, which must be empty or new [default: a temporary folder]
     #[arg(long, env = "LEEWARD_DIR")]
-    pub dir: Option<PathBuf>,
+    pub(crate) dir: Option<PathBuf>,
 }

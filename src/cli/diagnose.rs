@@ -13,33 +13,33 @@ use super::{ApiServerArgs, ProbeArgs};
 
 /// Arguments of `diagnose`.
 #[derive(Debug, Clone, Args)]
-pub struct DiagnoseArgs {
+pub(crate) struct DiagnoseArgs {
     #[command(flatten)]
-    pub evidence: EvidenceArgs,
+    pub(crate) evidence: EvidenceArgs,
 
     #[command(flatten)]
-    pub live: AccessArgs,
+    pub(crate) live: AccessArgs,
 
     #[command(flatten)]
-    pub probe: ProbeArgs,
+    pub(crate) probe: ProbeArgs,
 
     #[command(flatten)]
-    pub subject: SubjectArgs,
+    pub(crate) subject: SubjectArgs,
 }
 
 /// The logs and saved evidence to read.
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Evidence")]
-pub struct EvidenceArgs {
+pub(crate) struct EvidenceArgs {
     /// Output of `kubectl logs`, `get` or `describe` [default: stdin, if a log is piped in]
     #[arg(index = 1, value_name = "FILE")]
-    pub files: Vec<PathBuf>,
+    pub(crate) files: Vec<PathBuf>,
 
     /// Log of a backup, a restore, the binlog collector or the operator, repeatable
     ///
     /// `-` reads stdin.
     #[arg(long, env = "LEEWARD_LOG", value_name = "FILE", value_delimiter = ',')]
-    pub log: Vec<PathBuf>,
+    pub(crate) log: Vec<PathBuf>,
 
     /// Folder that an earlier run wrote with --save, repeatable
     #[arg(
@@ -48,11 +48,11 @@ pub struct EvidenceArgs {
         value_name = "DIR",
         value_delimiter = ','
     )]
-    pub evidence: Vec<PathBuf>,
+    pub(crate) evidence: Vec<PathBuf>,
 
     /// Save the evidence, with secrets masked, to this new or empty folder
     #[arg(long, env = "LEEWARD_SAVE", value_name = "DIR")]
-    pub save: Option<PathBuf>,
+    pub(crate) save: Option<PathBuf>,
 }
 
 /// Controls access to the Kubernetes API server.
@@ -62,23 +62,23 @@ pub struct EvidenceArgs {
     "Kubeconfig context of the clusters [default: those in leeward.yaml]\n\n\
      With --log, --evidence or --probe, leeward reads the cluster only if you type this flag or --kubeconfig."
 ))]
-pub struct AccessArgs {
+pub(crate) struct AccessArgs {
     #[command(flatten)]
     #[serde(flatten)]
-    pub api_server: ApiServerArgs,
+    pub(crate) api_server: ApiServerArgs,
 
     /// Probe storages and check backups with the keys in their Secrets [default: `readSecrets` of
     /// leeward.yaml]
     ///
     /// Each Secret is read by its name. Values are never shown.
     #[arg(long, env = "LEEWARD_READ_SECRETS", value_parser = BoolishValueParser::new())]
-    pub read_secrets: bool,
+    pub(crate) read_secrets: bool,
 }
 
 /// The cluster and storage to diagnose, and the target to suggest.
 #[derive(Debug, Clone, Args, Serialize)]
 #[command(next_help_heading = "Storage")]
-pub struct SubjectArgs {
+pub(crate) struct SubjectArgs {
     /// Cluster whose backups fail, repeatable [default: all]
     ///
     /// CLUSTER is `[ROOT:][NAMESPACE/]NAME`. ROOT is the folder that deploys the cluster. The
@@ -89,13 +89,13 @@ pub struct SubjectArgs {
         value_name = "CLUSTER",
         value_delimiter = ','
     )]
-    pub cluster: Vec<String>,
+    pub(crate) cluster: Vec<String>,
 
     /// Storage that fails [default: the one that the evidence names]
     #[arg(long, env = "LEEWARD_STORAGE", value_name = "NAME")]
-    pub storage: Option<String>,
+    pub(crate) storage: Option<String>,
 
     /// Target to use in the suggested recovery command
     #[arg(long, env = "LEEWARD_TO", value_name = "TARGET")]
-    pub to: Option<String>,
+    pub(crate) to: Option<String>,
 }

@@ -13,35 +13,35 @@ use super::shared_variables::DryRunParser;
 /// Arguments of `drill`.
 #[derive(Debug, Clone, Args)]
 #[command(mut_args = describe_context("Drill only on the site of this kubeconfig context [default: all contexts of leeward.yaml]"))]
-pub struct DrillArgs {
+pub(crate) struct DrillArgs {
     /// Drill this cluster, even if it is not due
     ///
     /// CLUSTER is `[ROOT:][NAMESPACE/]NAME`. ROOT is the folder that deploys the cluster.
     #[arg(long, env = "LEEWARD_CLUSTER", value_name = "CLUSTER")]
-    pub cluster: Option<String>,
+    pub(crate) cluster: Option<String>,
 
     /// Show the progress until the copy is deleted
     #[arg(long, env = "LEEWARD_WAIT", value_parser = BoolishValueParser::new())]
-    pub wait: bool,
+    pub(crate) wait: bool,
 
     /// Print the manifests, and change nothing
     #[arg(long, env = "LEEWARD_DRY_RUN", value_parser = DryRunParser)]
-    pub dry_run: bool,
+    pub(crate) dry_run: bool,
 
     /// The GitOps repository, or a folder in it
     #[arg(long, env = "LEEWARD_REPO", value_name = "DIR", default_value = ".")]
     #[arg(help_heading = "Repository")]
-    pub repo: PathBuf,
+    pub(crate) repo: PathBuf,
 
     /// Revision with the approved settings [default: the remote's default branch, else the
     /// checked-out one]
     #[arg(long, env = "LEEWARD_BASE", value_name = "REV")]
     #[arg(help_heading = "Repository")]
-    pub base: Option<String>,
+    pub(crate) base: Option<String>,
 
     #[command(flatten)]
-    pub builder: BuilderArgs,
+    pub(crate) builder: BuilderArgs,
 
     #[command(flatten)]
-    pub api_server: ApiServerArgs,
+    pub(crate) api_server: ApiServerArgs,
 }

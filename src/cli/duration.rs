@@ -2,7 +2,7 @@
 
 use std::ops::RangeInclusive;
 
-use crate::model::duration::parse_seconds;
+use leeward_core::model::duration::parse_seconds;
 
 /// Returns a parser for a number of seconds or a duration such as `5m`, whose result is in seconds.
 pub(super) fn seconds_in(

@@ -9,11 +9,11 @@ use clap::builder::{BoolishValueParser, OsStringValueParser, TypedValueParser as
 use serde::Serialize;
 
 use super::duration::seconds_in;
-use crate::forge::ForgeKind;
+use leeward_adapters::forge::ForgeKind;
 
 /// Arguments of `key`.
 #[derive(Debug, Clone, Args, Serialize)]
-pub struct KeyArgs {
+pub(crate) struct KeyArgs {
     /// File with the new key, or for the key that leeward creates
     ///
     /// The file has the lines `AWS_ACCESS_KEY_ID=…` and `AWS_SECRET_ACCESS_KEY=…`, and has to be
@@ -25,7 +25,7 @@ pub struct KeyArgs {
     #[arg(long, env = "LEEWARD_CREDENTIALS", value_name = "FILE")]
     #[arg(help_heading = "Key", required_unless_present_any = ["pr", "revoke"])]
     #[arg(default_value = "", hide_default_value = true, value_parser = OsStringValueParser::new().map(PathBuf::from))]
-    pub credentials: PathBuf,
+    pub(crate) credentials: PathBuf,
 
     /// File with an admin key that can create other keys [default: the server's entry in
     /// `LEEWARD_MINIO_ADMINS` or `LEEWARD_MINIO_ADMINS_*`, else `MINIO_ROOT_USER` and
@@ -36,12 +36,12 @@ pub struct KeyArgs {
         value_name = "FILE",
         help_heading = "Key"
     )]
-    pub admin_credentials: Option<PathBuf>,
+    pub(crate) admin_credentials: Option<PathBuf>,
 
     /// Days after which the key that leeward makes expires [default: never]
     #[arg(long, env = "LEEWARD_EXPIRES", value_name = "DAYS")]
     #[arg(help_heading = "Key", value_parser = clap::value_parser!(u16).range(1..=3_650))]
-    pub expires: Option<u16>,
+    pub(crate) expires: Option<u16>,
 
     /// Disable the old key, once no Secret has it any more
     ///
@@ -49,7 +49,7 @@ pub struct KeyArgs {
     /// --credentials file names the old key.
     #[arg(long, env = "LEEWARD_REVOKE", value_parser = BoolishValueParser::new())]
     #[arg(help_heading = "Key")]
-    pub revoke: bool,
+    pub(crate) revoke: bool,
 
     /// The storage that needs a new key [default: the only one in use]
     #[arg(
@@ -58,7 +58,7 @@ pub struct KeyArgs {
         value_name = "NAME",
         help_heading = "Storage"
     )]
-    pub storage: Option<String>,
+    pub(crate) storage: Option<String>,
 
     /// Only for this cluster, repeatable [default: all on the endpoint of the storage]
     ///
@@ -70,7 +70,7 @@ pub struct KeyArgs {
         value_delimiter = ','
     )]
     #[arg(help_heading = "Storage")]
-    pub cluster: Vec<String>,
+    pub(crate) cluster: Vec<String>,
 
     /// Make the key for a new storage instead of an existing one
     ///
@@ -82,15 +82,14 @@ pub struct KeyArgs {
         value_name = "TARGET",
         help_heading = "Storage"
     )]
-    pub to: Option<String>,
+    pub(crate) to: Option<String>,
 
     /// Address at which this machine reaches the storage, such as an Ingress [default: the
     /// address in Git]
     #[arg(long, env = "LEEWARD_LOCAL_ENDPOINT", value_name = "URL")]
     #[arg(help_heading = "Storage")]
     #[serde(skip)]
-    #[doc(hidden)]
-    pub local_endpoint: Option<String>,
+    pub(crate) local_endpoint: Option<String>,
 
     /// Address of the new storage: `https://HOST[:PORT]`
     ///
@@ -101,19 +100,19 @@ pub struct KeyArgs {
         value_name = "URL",
         help_heading = "Storage"
     )]
-    pub endpoint: Option<String>,
+    pub(crate) endpoint: Option<String>,
 
     /// Bucket of the new storage
     #[arg(long, env = "LEEWARD_BUCKET", help_heading = "Storage")]
-    pub bucket: Option<String>,
+    pub(crate) bucket: Option<String>,
 
     /// Folder in the bucket of the new storage
     #[arg(long, env = "LEEWARD_PREFIX", help_heading = "Storage")]
-    pub prefix: Option<String>,
+    pub(crate) prefix: Option<String>,
 
     /// Region of the new storage
     #[arg(long, env = "LEEWARD_REGION", help_heading = "Storage")]
-    pub region: Option<String>,
+    pub(crate) region: Option<String>,
 
     /// Trust only the certificates in this PEM file, as the storage's `caBundle` does
     #[arg(
@@ -122,12 +121,12 @@ pub struct KeyArgs {
         value_name = "FILE",
         help_heading = "Storage"
     )]
-    pub ca_file: Option<PathBuf>,
+    pub(crate) ca_file: Option<PathBuf>,
 
     /// Time limit for the test of the key, and for each change
     #[arg(long, env = "LEEWARD_TIMEOUT", value_name = "DURATION")]
     #[arg(help_heading = "Storage", default_value_t = 30, value_parser = seconds_in(1..=3_600))]
-    pub timeout: u64,
+    pub(crate) timeout: u64,
 
     /// Kubeconfig context of the clusters, repeatable
     #[arg(
@@ -137,7 +136,7 @@ pub struct KeyArgs {
         value_delimiter = ','
     )]
     #[arg(help_heading = "Kubernetes")]
-    pub context: Vec<String>,
+    pub(crate) context: Vec<String>,
 
     /// Kubeconfig file [default: `KUBECONFIG`, else ~/.kube/config, else the service account of the
     /// pod]
@@ -147,12 +146,12 @@ pub struct KeyArgs {
         value_name = "FILE",
         help_heading = "Kubernetes"
     )]
-    pub kubeconfig: Option<PathBuf>,
+    pub(crate) kubeconfig: Option<PathBuf>,
 
     /// Read the old access key from the Secrets of the storage, to revoke it later
     #[arg(long, env = "LEEWARD_READ_SECRETS", value_parser = BoolishValueParser::new())]
     #[arg(help_heading = "Kubernetes")]
-    pub read_secrets: bool,
+    pub(crate) read_secrets: bool,
 
     /// Open one pull request with the encrypted Secrets and the rotation
     ///
@@ -160,25 +159,22 @@ pub struct KeyArgs {
     /// pipelines set it for `propose`.
     #[arg(long, env = "LEEWARD_PR", value_parser = BoolishValueParser::new())]
     #[arg(help_heading = "Pull request")]
-    #[doc(hidden)]
-    pub pr: bool,
+    pub(crate) pr: bool,
 
     /// Service that hosts the repository [default: `forge` of leeward.yaml, else detected from the
     /// remote's address and the pipeline's variables]
     #[arg(long, env = "LEEWARD_FORGE", help_heading = "Pull request")]
-    #[doc(hidden)]
-    pub forge: Option<ForgeKind>,
+    pub(crate) forge: Option<ForgeKind>,
 
     /// Git remote [default: that of the checked-out branch, else origin, else the only one]
     #[arg(long, env = "LEEWARD_REMOTE", value_name = "NAME")]
     #[arg(help_heading = "Pull request")]
-    #[doc(hidden)]
-    pub remote: Option<String>,
+    pub(crate) remote: Option<String>,
 
     /// The GitOps repository, or a folder in it
     #[arg(long, env = "LEEWARD_REPO", value_name = "DIR")]
     #[arg(help_heading = "Repository", default_value = ".")]
-    pub repo: PathBuf,
+    pub(crate) repo: PathBuf,
 
     /// Revision of the repository to read [default: the remote's default branch, else the
     /// checked-out one]
@@ -188,11 +184,11 @@ pub struct KeyArgs {
         value_name = "REV",
         help_heading = "Repository"
     )]
-    pub base: Option<String>,
+    pub(crate) base: Option<String>,
 
     /// Not a flag. The parser stores `"--revoke"` or `"--read-secrets"` here if the user typed it
     /// without `--context` or `--kubeconfig`. The command then fails unless `leeward.yaml` names a
     /// context.
     #[arg(skip)]
-    pub flag_without_context: Option<String>,
+    pub(crate) flag_without_context: Option<String>,
 }

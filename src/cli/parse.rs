@@ -14,18 +14,26 @@ use super::{
     ApiServerArgs, CommandArgs, CommandLine, DiagnoseArgs, DryRunArg, Format, PlanArgs,
     ProposeArgs, RecoveryArgs, TypedCommand, VerifySecretsArg, repair_rules,
 };
-use crate::model::incident::Stage;
-use crate::suggestion::{Arguments, placeholder};
+use leeward_core::model::incident::Stage;
+use leeward_core::suggestion::{Arguments, placeholder};
 
 /// The flags that select a Kubernetes API server.
 const SERVER_FLAGS: &[&str] = &["context", "kubeconfig"];
+
+/// Checks whether the program accepts `args`, which start with its name.
+///
+/// # Errors
+/// Returns a usage error. clap also returns the help and the version as errors.
+pub fn validate_arguments(args: impl IntoIterator<Item = OsString>) -> Result<(), clap::Error> {
+    CommandLine::parse_args(args).map(drop)
+}
 
 impl CommandLine {
     /// Parses `args`, which start with the program's name, and the `LEEWARD_*` variables.
     ///
     /// # Errors
     /// Returns a usage error. clap also returns the help and the version as errors.
-    pub fn parse_args(
+    pub(crate) fn parse_args(
         args: impl IntoIterator<Item = impl Into<OsString>>,
     ) -> Result<Self, clap::Error> {
         Self::parse_with(
@@ -36,7 +44,7 @@ impl CommandLine {
 
     /// Parses `args` as [`CommandArgs::Overview`] (`leeward` without a command), if `error` from
     /// [`Self::parse_args`] is about the missing command.
-    pub fn parse_overview(
+    pub(crate) fn parse_overview(
         args: impl IntoIterator<Item = impl Into<OsString>>,
         error: &clap::Error,
     ) -> Option<Self> {
@@ -61,7 +69,7 @@ impl CommandLine {
     }
 
     /// Returns the flags of `plan` or `propose`, so that the answer to a prompt can be added.
-    pub fn recovery_args_mut(&mut self) -> Option<&mut RecoveryArgs> {
+    pub(crate) fn recovery_args_mut(&mut self) -> Option<&mut RecoveryArgs> {
         match &mut self.command {
             CommandArgs::Plan(args) => Some(&mut args.recovery),
             CommandArgs::Propose(args) => Some(&mut args.recovery),

@@ -11,49 +11,49 @@ use clap::{Args, ValueEnum};
 use super::ApiServerArgs;
 use super::build::{BuilderArgs, LoadRestrictor};
 use super::publish::{CommentArgs, PipelineArgs};
-use crate::preview::ApplyMethod;
+use leeward_core::preview::ApplyMethod;
 
 /// Arguments of `preview`.
 #[derive(Debug, Clone, Args)]
-pub struct PreviewFlags {
+pub(crate) struct PreviewArgs {
     #[command(flatten)]
-    pub change: ChangeArgs,
+    pub(crate) change: ChangeArgs,
 
     #[command(flatten)]
-    pub live: LiveArgs,
+    pub(crate) live: LiveArgs,
 
     #[command(flatten)]
-    pub builder: BuilderArgs,
+    pub(crate) builder: BuilderArgs,
 
     #[command(flatten)]
-    pub comment: CommentArgs,
+    pub(crate) comment: CommentArgs,
 
     #[command(flatten)]
-    pub pipeline: PipelineArgs,
+    pub(crate) pipeline: PipelineArgs,
 
     /// Exit with 3 if a warning is about backups or deleted data
     #[arg(long, env = "LEEWARD_FAIL_ON_RISK", value_parser = BoolishValueParser::new())]
     #[arg(help_heading = "Change")]
-    pub fail_on_risk: bool,
+    pub(crate) fail_on_risk: bool,
 }
 
 /// Selects the revisions and clusters to compare.
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Change")]
-pub struct ChangeArgs {
+pub(crate) struct ChangeArgs {
     /// The GitOps repository, or a folder in it
     #[arg(long, env = "LEEWARD_REPO", value_name = "DIR", default_value = ".")]
     #[arg(help_heading = "Repository")]
-    pub repo: PathBuf,
+    pub(crate) repo: PathBuf,
 
     /// Branch that the change is merged into [default: the default branch]
     #[arg(long, env = "LEEWARD_BASE", value_name = "REV")]
     #[arg(help_heading = "Repository")]
-    pub base: Option<String>,
+    pub(crate) base: Option<String>,
 
     /// Branch or commit to preview [default: what is checked out]
     #[arg(long, env = "LEEWARD_HEAD", value_name = "REV")]
-    pub head: Option<String>,
+    pub(crate) head: Option<String>,
 
     /// Preview only this cluster, repeatable [default: everything that changes]
     ///
@@ -64,63 +64,62 @@ pub struct ChangeArgs {
         value_name = "CLUSTER",
         value_delimiter = ','
     )]
-    pub cluster: Vec<String>,
+    pub(crate) cluster: Vec<String>,
 
     /// Which files a kustomization may read [default: none if Flux deploys the root, else
     /// root-only]
     #[arg(long, env = "LEEWARD_LOAD_RESTRICTOR")]
     #[arg(help_heading = "Repository")]
-    pub load_restrictor: Option<LoadRestrictor>,
+    pub(crate) load_restrictor: Option<LoadRestrictor>,
 }
 
 /// Controls how the live objects are read.
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Kubernetes")]
-pub struct LiveArgs {
+pub(crate) struct LiveArgs {
     /// Read the live objects from this file or folder instead of the cluster, repeatable
     ///
     /// `-` reads stdin. `kubectl get -o yaml --show-managed-fields` writes such a file.
     #[arg(long, env = "LEEWARD_LIVE", value_name = "PATH", value_delimiter = ',')]
-    pub live: Vec<PathBuf>,
+    pub(crate) live: Vec<PathBuf>,
 
     /// Read no cluster, and show only the difference in Git
     ///
     /// Use it for pull requests from forks, whose jobs get no kubeconfig.
     #[arg(long, env = "LEEWARD_GIT_ONLY", value_parser = BoolishValueParser::new())]
-    pub git_only: bool,
+    pub(crate) git_only: bool,
 
     #[command(flatten)]
-    pub api_server: ApiServerArgs,
+    pub(crate) api_server: ApiServerArgs,
 
     /// Controller that deploys the cluster [default: detected from the live objects, else from Git]
     #[arg(long, env = "LEEWARD_CONTROLLER")]
-    pub controller: Option<ApplyMethod>,
+    pub(crate) controller: Option<ApplyMethod>,
 
     /// The older name of --server-dry-run
     #[arg(long, env = "LEEWARD_DRY_RUN", value_enum, default_value_t = DryRunArg::None)]
     #[arg(hide = true)]
-    pub dry_run: DryRunArg,
+    pub(crate) dry_run: DryRunArg,
 
     /// Compare the prediction with a dry run on the API server
     ///
     /// This needs the right to `patch`. `--dry-run server` does the same.
     #[arg(long, env = "LEEWARD_SERVER_DRY_RUN", value_parser = BoolishValueParser::new())]
-    #[doc(hidden)]
-    pub server_dry_run: bool,
+    pub(crate) server_dry_run: bool,
 
     /// How much to read of Secrets
     ///
     /// Values are never shown.
     #[arg(long, env = "LEEWARD_SECRETS", value_enum, default_value_t = SecretsArg::None)]
-    pub secrets: SecretsArg,
+    pub(crate) secrets: SecretsArg,
 
     /// Version of the operator, if the cluster does not serve the schemas of its kinds
     #[arg(long, env = "LEEWARD_OPERATOR_VERSION", value_name = "VERSION")]
-    pub operator_version: Option<String>,
+    pub(crate) operator_version: Option<String>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub enum DryRunArg {
+pub(crate) enum DryRunArg {
     /// Predict from the live objects
     None,
     /// Ask the API server too, and show any difference
@@ -129,7 +128,7 @@ pub enum DryRunArg {
 
 /// How much of each Secret `preview` may read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub enum SecretsArg {
+pub(crate) enum SecretsArg {
     /// Nothing
     None,
     /// Whether they exist, with labels and annotations

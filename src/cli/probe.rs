@@ -16,7 +16,7 @@ const TARGET_TIMEOUT_SECONDS: u64 = 30;
 #[derive(Debug, Clone, Args, Serialize)]
 #[command(next_help_heading = "Probe")]
 #[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
-pub struct ProbeArgs {
+pub(crate) struct ProbeArgs {
     /// Send test requests to a storage
     ///
     /// The requests come from this machine, and only read. URL is
@@ -26,7 +26,7 @@ pub struct ProbeArgs {
     #[arg(long, env = "LEEWARD_PROBE", value_name = "URL")]
     // `--probe` without a value is parsed as `Some("")`.
     #[arg(num_args = 0..=1, default_missing_value = "")]
-    pub probe: Option<String>,
+    pub(crate) probe: Option<String>,
 
     /// File with the keys of a storage, repeatable
     ///
@@ -39,15 +39,15 @@ pub struct ProbeArgs {
     /// `AWS_SESSION_TOKEN`, which may belong to another service.
     #[arg(long, env = "LEEWARD_CREDENTIALS", value_delimiter = ',')]
     #[arg(value_name = "[STORAGE=]FILE")]
-    pub credentials: Vec<String>,
+    pub(crate) credentials: Vec<String>,
 
     /// Region of the storage, if --probe has a URL
     #[arg(long, env = "LEEWARD_REGION", default_value = "us-east-1")]
-    pub region: String,
+    pub(crate) region: String,
 
     /// Trust only the certificates in this PEM file, as the storage's `caBundle` does
     #[arg(long, env = "LEEWARD_CA_FILE", value_name = "FILE")]
-    pub ca_file: Option<PathBuf>,
+    pub(crate) ca_file: Option<PathBuf>,
 
     /// Overall time limit in seconds for cluster reads and probes [default: 10, or 30 with
     /// --as-target]
@@ -55,45 +55,45 @@ pub struct ProbeArgs {
     /// The remote bases of a database get the same time before that, and all others a tenth of it.
     #[arg(long, env = "LEEWARD_TIMEOUT", value_name = "DURATION")]
     #[arg(value_parser = seconds_in(1..=3_600))]
-    pub timeout: Option<u64>,
+    pub(crate) timeout: Option<u64>,
 
     /// Accept any certificate, if --probe has a URL
     #[arg(long, env = "LEEWARD_NO_VERIFY_TLS", value_parser = BoolishValueParser::new())]
-    pub no_verify_tls: bool,
+    pub(crate) no_verify_tls: bool,
 
     /// Also write, read and delete a test object of 1 MiB
     ///
     /// Only this finds a full disk, a used-up quota and most missing rights. The object is
     /// `PREFIX/leeward-probe-…`.
     #[arg(long, env = "LEEWARD_WRITE_PROBE", value_parser = BoolishValueParser::new())]
-    pub write_probe: bool,
+    pub(crate) write_probe: bool,
 
     /// Check whether backups can move to the storage that --probe names
     ///
     /// Writes test objects, including a multipart upload as the binlog collector makes. Detects the
     /// region if the server reports it.
     #[arg(long, env = "LEEWARD_AS_TARGET", value_parser = BoolishValueParser::new())]
-    pub as_target: bool,
+    pub(crate) as_target: bool,
 
     /// Do not probe any storage
     #[arg(long, env = "LEEWARD_NO_PROBE", value_parser = BoolishValueParser::new())]
-    pub no_probe: bool,
+    pub(crate) no_probe: bool,
 
     /// The GitOps repository, or a folder in it
     #[arg(long, env = "LEEWARD_REPO", value_name = "DIR", default_value = ".")]
     #[arg(help_heading = "Repository")]
-    pub repo: PathBuf,
+    pub(crate) repo: PathBuf,
 
     /// Revision of the repository to read [default: the remote's default branch, else the
     /// checked-out one]
     #[arg(long, env = "LEEWARD_BASE", value_name = "REV")]
     #[arg(help_heading = "Repository")]
-    pub base: Option<String>,
+    pub(crate) base: Option<String>,
 }
 
 impl ProbeArgs {
     /// Returns how long cluster reads and probes may take together.
-    pub fn time_limit(&self) -> Duration {
+    pub(crate) fn time_limit(&self) -> Duration {
         Duration::from_secs(self.timeout.unwrap_or(if self.as_target {
             TARGET_TIMEOUT_SECONDS
         } else {

@@ -8,43 +8,43 @@ use clap::Args;
 use clap::builder::BoolishValueParser;
 use serde::Serialize;
 
-use crate::forge;
+use leeward_adapters::forge;
 
 /// Controls whether and where the commit is pushed.
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Commit and push")]
-pub struct PushArgs {
+pub(crate) struct PushArgs {
     /// Push the branch to the remote
     #[arg(long, env = "LEEWARD_PUSH", value_parser = BoolishValueParser::new())]
-    pub push: bool,
+    pub(crate) push: bool,
 
     /// Git remote [default: that of the checked-out branch, else origin, else the only one]
     #[arg(long, env = "LEEWARD_REMOTE", value_name = "NAME")]
-    pub remote: Option<String>,
+    pub(crate) remote: Option<String>,
 
     /// Push the commit straight to this branch of the remote, without a pull request
     #[arg(long, env = "LEEWARD_PUSH_TO", value_name = "BRANCH")]
-    pub push_to: Option<String>,
+    pub(crate) push_to: Option<String>,
 }
 
 /// Controls the pull request that `propose` opens.
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Pull request")]
-pub struct PullArgs {
+pub(crate) struct PullArgs {
     /// Push the branch and open or update its pull request
     ///
     /// The token comes from the variable of the forge, such as `GITHUB_TOKEN`.
     #[arg(long, env = "LEEWARD_PR", value_parser = BoolishValueParser::new())]
-    pub pr: bool,
+    pub(crate) pr: bool,
 
     /// Service that hosts the repository [default: `forge` of leeward.yaml, else detected from the
     /// remote's address and the pipeline's variables]
     #[arg(long, env = "LEEWARD_FORGE")]
-    pub forge: Option<forge::ForgeKind>,
+    pub(crate) forge: Option<forge::ForgeKind>,
 
     /// Another label for the pull request, repeatable
     #[arg(long, env = "LEEWARD_LABEL", value_delimiter = ',')]
-    pub label: Vec<String>,
+    pub(crate) label: Vec<String>,
 
     /// Request a review from this user, repeatable [default: `reviewers` of leeward.yaml]
     ///
@@ -55,19 +55,19 @@ pub struct PullArgs {
         value_name = "USER",
         value_delimiter = ','
     )]
-    pub reviewer: Vec<String>,
+    pub(crate) reviewer: Vec<String>,
 
     /// Open the pull request as a draft
     #[arg(long, env = "LEEWARD_DRAFT", value_parser = BoolishValueParser::new())]
-    pub draft: bool,
+    pub(crate) draft: bool,
 
     /// Reopen the pull request if somebody closed it
     #[arg(long, env = "LEEWARD_REOPEN", value_parser = BoolishValueParser::new())]
-    pub reopen: bool,
+    pub(crate) reopen: bool,
 
     /// Add a preview to the pull request from these saved live objects, repeatable
     #[arg(long, env = "LEEWARD_LIVE", value_name = "PATH", value_delimiter = ',')]
-    pub live: Vec<PathBuf>,
+    pub(crate) live: Vec<PathBuf>,
 
     /// Kubeconfig context of the clusters that have none in leeward.yaml
     ///
@@ -75,53 +75,53 @@ pub struct PullArgs {
     /// resume` finds the backup that it needs.
     #[arg(long, env = "LEEWARD_CONTEXT", value_name = "NAME")]
     #[arg(help_heading = "Kubernetes")]
-    pub context: Option<String>,
+    pub(crate) context: Option<String>,
 
     /// Kubeconfig file for --context [default: `KUBECONFIG`, else ~/.kube/config]
     #[arg(long, env = "LEEWARD_KUBECONFIG", value_name = "FILE")]
     #[arg(help_heading = "Kubernetes")]
-    pub kubeconfig: Option<PathBuf>,
+    pub(crate) kubeconfig: Option<PathBuf>,
 }
 
 /// Controls whether a report is posted on a pull request.
 #[derive(Debug, Clone, Args, Serialize)]
 #[command(next_help_heading = "Pull request")]
-pub struct CommentArgs {
+pub(crate) struct CommentArgs {
     /// Post the report as a comment on the pull request, or update that comment
     #[arg(long, env = "LEEWARD_COMMENT", value_parser = BoolishValueParser::new())]
-    pub comment: bool,
+    pub(crate) comment: bool,
 
     /// Number of the pull request [default: the one that the pipeline runs for, else that of the
     /// branch]
     #[arg(long, env = "LEEWARD_PULL_REQUEST", value_name = "NUMBER")]
-    pub pull_request: Option<u64>,
+    pub(crate) pull_request: Option<u64>,
 
     /// Service that hosts the repository [default: `forge` of leeward.yaml, else detected from the
     /// remote's address and the pipeline's variables]
     #[arg(long, env = "LEEWARD_FORGE")]
-    pub forge: Option<forge::ForgeKind>,
+    pub(crate) forge: Option<forge::ForgeKind>,
 
     /// Git remote [default: that of the checked-out branch, else origin, else the only one]
     #[arg(long, env = "LEEWARD_REMOTE", value_name = "NAME")]
-    pub remote: Option<String>,
+    pub(crate) remote: Option<String>,
 }
 
 /// The files in which a CI pipeline receives results. The pipeline sets these through variables.
 #[derive(Debug, Clone, Default, Args)]
-pub struct PipelineArgs {
+pub(crate) struct PipelineArgs {
     /// File for the step outputs of GitHub Actions
     #[arg(long, env = "GITHUB_OUTPUT", hide = true)]
-    pub github_output: Option<PathBuf>,
+    pub(crate) github_output: Option<PathBuf>,
 
     /// File for the Markdown job summary of GitHub Actions
     #[arg(long, env = "GITHUB_STEP_SUMMARY", hide = true)]
-    pub github_step_summary: Option<PathBuf>,
+    pub(crate) github_step_summary: Option<PathBuf>,
 
     /// File for a dotenv report of GitLab CI
     #[arg(long, env = "LEEWARD_DOTENV", hide = true)]
-    pub dotenv: Option<PathBuf>,
+    pub(crate) dotenv: Option<PathBuf>,
 
     /// File for GitHub Actions annotations, which the step then has to print
     #[arg(long, env = "LEEWARD_ANNOTATIONS", hide = true)]
-    pub annotations: Option<PathBuf>,
+    pub(crate) annotations: Option<PathBuf>,
 }

@@ -15,144 +15,144 @@ use super::ApiServerArgs;
 use super::build::{BuilderArgs, LoadRestrictor};
 use super::help::describe_context;
 use super::publish::{PipelineArgs, PullArgs, PushArgs};
-use crate::model::incident::{Action, Stage};
-use crate::model::setting::Setting;
+use leeward_core::model::incident::{Action, Stage};
+use leeward_core::model::setting::Setting;
 
 /// Arguments of `plan`.
 #[derive(Debug, Args)]
 #[command(mut_args = describe_context("Kubeconfig context of the clusters that have none in leeward.yaml"))]
-pub struct PlanArgs {
+pub(crate) struct PlanArgs {
     #[command(flatten)]
-    pub recovery: RecoveryArgs,
+    pub(crate) recovery: RecoveryArgs,
 
     /// Write the overlay and the edited files to this folder, which has to be empty or new
     #[arg(long, env = "LEEWARD_OUT", value_name = "DIR")]
     #[arg(help_heading = "Without a pull request")]
-    pub out: Option<PathBuf>,
+    pub(crate) out: Option<PathBuf>,
 
     /// Print commands that make the change without Git, for when the forge or the controller is
     /// down. leeward does not run them
     #[arg(long, env = "LEEWARD_DIRECT", value_parser = BoolishValueParser::new())]
     #[arg(help_heading = "Without a pull request")]
-    pub direct: bool,
+    pub(crate) direct: bool,
 
     /// With --context: plan from the live cluster, and print the backup settings to paste
     #[arg(long, env = "LEEWARD_MANUAL", value_parser = BoolishValueParser::new())]
     #[arg(help_heading = "Without a pull request")]
-    pub manual: bool,
+    pub(crate) manual: bool,
 
     /// With --direct: kubeconfig context of a Flux or Argo CD that deploys to another API server
     #[arg(long, env = "LEEWARD_CONTROLLER_CONTEXT", value_name = "NAME")]
     #[arg(help_heading = "Without a pull request")]
-    pub controller_context: Option<String>,
+    pub(crate) controller_context: Option<String>,
 
     #[command(flatten)]
-    pub api_server: ApiServerArgs,
+    pub(crate) api_server: ApiServerArgs,
 }
 
 /// Arguments of `propose`.
 #[derive(Debug, Args)]
-pub struct ProposeArgs {
+pub(crate) struct ProposeArgs {
     #[command(flatten)]
-    pub recovery: RecoveryArgs,
+    pub(crate) recovery: RecoveryArgs,
 
     /// Sign the commit, whatever Git's settings say
     #[arg(long, env = "LEEWARD_SIGN", value_parser = BoolishValueParser::new())]
     #[arg(help_heading = "Commit and push")]
-    pub sign: bool,
+    pub(crate) sign: bool,
 
     /// Do not sign the commit, whatever Git's settings say
     #[arg(long, env = "LEEWARD_NO_SIGN", value_parser = BoolishValueParser::new())]
     #[arg(help_heading = "Commit and push")]
-    pub no_sign: bool,
+    pub(crate) no_sign: bool,
 
     #[command(flatten)]
-    pub push: PushArgs,
+    pub(crate) push: PushArgs,
 
     #[command(flatten)]
-    pub pull: PullArgs,
+    pub(crate) pull: PullArgs,
 
     #[command(flatten)]
-    pub pipeline: PipelineArgs,
+    pub(crate) pipeline: PipelineArgs,
 }
 
 /// The flags that `plan` and `propose` share.
 #[derive(Debug, Clone, Args)]
-pub struct RecoveryArgs {
+pub(crate) struct RecoveryArgs {
     #[command(flatten)]
-    pub repository: RepositoryArgs,
+    pub(crate) repository: RepositoryArgs,
 
     #[command(flatten)]
-    pub selection: SelectionArgs,
+    pub(crate) selection: SelectionArgs,
 
     #[command(flatten)]
-    pub target: TargetArgs,
+    pub(crate) target: TargetArgs,
 
     #[command(flatten)]
-    pub repair: RepairArgs,
+    pub(crate) repair: RepairArgs,
 
     #[command(flatten)]
-    pub incident: IncidentArgs,
+    pub(crate) incident: IncidentArgs,
 
     #[command(flatten)]
-    pub keys: StorageKeyArgs,
+    pub(crate) keys: StorageKeyArgs,
 }
 
 /// The keys with which a plan checks backups and binlogs in their buckets.
 #[derive(Debug, Clone, Args, Serialize)]
 #[command(next_help_heading = "Checks in the bucket")]
-pub struct StorageKeyArgs {
+pub(crate) struct StorageKeyArgs {
     /// Check backups and binlogs with the keys and CAs of the storages' Secrets in the cluster
     ///
     /// Each Secret is read by its name. Values are never shown.
     #[arg(long, env = "LEEWARD_READ_SECRETS", value_parser = BoolishValueParser::new())]
-    pub read_secrets: bool,
+    pub(crate) read_secrets: bool,
 
     /// File with keys for the server that backups use after the stage
     #[arg(long, env = "LEEWARD_CREDENTIALS", value_name = "FILE")]
-    pub credentials: Option<PathBuf>,
+    pub(crate) credentials: Option<PathBuf>,
 
     /// PEM file with the CA of the storage, if its Secret is not read
     #[arg(long, env = "LEEWARD_CA_FILE", value_name = "FILE")]
-    pub ca_file: Option<PathBuf>,
+    pub(crate) ca_file: Option<PathBuf>,
 }
 
 /// Selects the repository and controls how it is built.
 #[derive(Debug, Clone, Args, Serialize)]
 #[command(next_help_heading = "Repository")]
-pub struct RepositoryArgs {
+pub(crate) struct RepositoryArgs {
     /// The GitOps repository, or a folder in it
     #[arg(long, env = "LEEWARD_REPO", value_name = "DIR", default_value = ".")]
-    pub repo: PathBuf,
+    pub(crate) repo: PathBuf,
 
     /// Revision to start from [default: the remote's default branch, else the checked-out one]
     #[arg(long, env = "LEEWARD_BASE", value_name = "REV")]
-    pub base: Option<String>,
+    pub(crate) base: Option<String>,
 
     /// Read leeward.yaml from this file [default: the one in --base; `plan` prefers an uncommitted
     /// one]
     #[arg(long, env = "LEEWARD_CONFIG", value_name = "FILE")]
-    pub config: Option<PathBuf>,
+    pub(crate) config: Option<PathBuf>,
 
     /// Which files a kustomization may read [default: none if Flux deploys the root, else
     /// root-only]
     #[arg(long, env = "LEEWARD_LOAD_RESTRICTOR")]
-    pub load_restrictor: Option<LoadRestrictor>,
+    pub(crate) load_restrictor: Option<LoadRestrictor>,
 
     /// Add a kustomization to a folder of plain manifests. This changes how the controller reads
     /// the folder
     #[arg(long, env = "LEEWARD_CREATE_KUSTOMIZATION", value_parser = BoolishValueParser::new())]
-    pub create_kustomization: bool,
+    pub(crate) create_kustomization: bool,
 
     #[command(flatten)]
     #[serde(flatten)]
-    pub builder: BuilderArgs,
+    pub(crate) builder: BuilderArgs,
 }
 
 /// Selects the failed storage and the database clusters to recover.
 #[derive(Debug, Clone, Args, Serialize)]
 #[command(next_help_heading = "Database clusters")]
-pub struct SelectionArgs {
+pub(crate) struct SelectionArgs {
     /// Only this cluster, repeatable [default: all that back up to the failed endpoint]
     ///
     /// CLUSTER is `[ROOT:][NAMESPACE/]NAME`. ROOT is the folder that deploys the cluster.
@@ -162,11 +162,11 @@ pub struct SelectionArgs {
         value_name = "CLUSTER",
         value_delimiter = ','
     )]
-    pub cluster: Vec<String>,
+    pub(crate) cluster: Vec<String>,
 
     /// All clusters that back up to the failed endpoint, which is the default
     #[arg(long, env = "LEEWARD_ALL", value_parser = BoolishValueParser::new())]
-    pub all: bool,
+    pub(crate) all: bool,
 
     /// Leave out this cluster, repeatable
     #[arg(
@@ -175,104 +175,104 @@ pub struct SelectionArgs {
         value_name = "CLUSTER",
         value_delimiter = ','
     )]
-    pub exclude: Vec<String>,
+    pub(crate) exclude: Vec<String>,
 
     /// The failed storage: the `storageName` of a schedule
     /// [default: that of the diagnosis or of the open incident, else the only one in use]
     #[arg(long, env = "LEEWARD_STORAGE", value_name = "NAME")]
-    pub storage: Option<String>,
+    pub(crate) storage: Option<String>,
 
     /// Change only --storage, and not the other storages on the same server
     #[arg(long, env = "LEEWARD_ONLY_STORAGE", value_parser = BoolishValueParser::new())]
-    pub only_storage: bool,
+    pub(crate) only_storage: bool,
 
     /// Version of the operator, if neither leeward.yaml nor crVersion has it
     #[arg(long, env = "LEEWARD_OPERATOR_VERSION", value_name = "VERSION")]
-    pub operator_version: Option<String>,
+    pub(crate) operator_version: Option<String>,
 }
 
 /// Selects or defines the storage that backups move to.
 #[derive(Debug, Clone, Args, Serialize)]
 #[command(next_help_heading = "New storage")]
-pub struct TargetArgs {
+pub(crate) struct TargetArgs {
     /// Where backups go [default: the first or only target that fits]
     ///
     /// TARGET is a target from leeward.yaml, a storage of the cluster, or a name for a new storage.
     #[arg(long, env = "LEEWARD_TO", value_name = "TARGET")]
-    pub to: Option<String>,
+    pub(crate) to: Option<String>,
 
     /// Address of a new S3 storage, or the new address in a repair: `https://HOST[:PORT]`
     #[arg(long, env = "LEEWARD_ENDPOINT", value_name = "URL")]
-    pub endpoint: Option<String>,
+    pub(crate) endpoint: Option<String>,
 
     /// Bucket of the new S3 storage
     #[arg(long, env = "LEEWARD_BUCKET")]
-    pub bucket: Option<String>,
+    pub(crate) bucket: Option<String>,
 
     /// Region of the new S3 storage, or the new region in a repair
     #[arg(long, env = "LEEWARD_REGION")]
-    pub region: Option<String>,
+    pub(crate) region: Option<String>,
 
     /// Folder in the bucket of the new S3 storage. Each cluster gets its own folder below it
     #[arg(long, env = "LEEWARD_PREFIX")]
-    pub prefix: Option<String>,
+    pub(crate) prefix: Option<String>,
 
     /// Secret with the keys of the new S3 storage, or with the new keys in a rotation. You have to
     /// create it
     #[arg(long, env = "LEEWARD_CREDENTIALS_SECRET", value_name = "NAME")]
-    pub credentials_secret: Option<String>,
+    pub(crate) credentials_secret: Option<String>,
 
     /// Expiry date of the key in --credentials-secret, `YYYY-MM-DD`. `status` warns before that day
     #[arg(long, env = "LEEWARD_KEY_EXPIRES", value_name = "DATE")]
-    pub key_expires: Option<Date>,
+    pub(crate) key_expires: Option<Date>,
 
     /// Secret and key with the CA certificate, for a new S3 storage or a repair
     #[arg(long, env = "LEEWARD_CA_SECRET", value_name = "NAME/KEY")]
-    pub ca_secret: Option<String>,
+    pub(crate) ca_secret: Option<String>,
 
     /// Back up to volumes of this size. Each backup gets its own volume
     #[arg(long, env = "LEEWARD_SIZE", value_name = "QUANTITY")]
-    pub size: Option<String>,
+    pub(crate) size: Option<String>,
 
     /// StorageClass of the volumes
     #[arg(long, env = "LEEWARD_STORAGE_CLASS", value_name = "NAME")]
-    pub storage_class: Option<String>,
+    pub(crate) storage_class: Option<String>,
 
     /// How many backups each moved schedule keeps [default: as before, 2 on volumes]
     #[arg(long, env = "LEEWARD_RETENTION", value_name = "COUNT")]
     #[arg(value_parser = clap::value_parser!(u32).range(1..))]
-    pub retention: Option<u32>,
+    pub(crate) retention: Option<u32>,
 }
 
 /// The settings that only a repair changes. `RepairSettings` validates the values, so that those
 /// of a diagnosis follow the same rules.
 #[derive(Debug, Clone, Args, Serialize)]
 #[command(next_help_heading = "Repair (also --region, --endpoint and --ca-secret)")]
-pub struct RepairArgs {
+pub(crate) struct RepairArgs {
     /// Checksum of uploads by the operator and the binlog collector, such as MD5 (operator 1.20)
     #[arg(long, env = "LEEWARD_CHECKSUM_ALGORITHM", value_name = "ALGORITHM")]
-    pub checksum_algorithm: Option<String>,
+    pub(crate) checksum_algorithm: Option<String>,
 
     /// Whether the bucket is in the path of URLs instead of in the host name (operator 1.20)
     #[arg(long, env = "LEEWARD_PATH_STYLE", value_name = "BOOL")]
-    pub path_style: Option<String>,
+    pub(crate) path_style: Option<String>,
 
     /// Whether clients skip the check that the bucket exists (operator 1.20)
     #[arg(long, env = "LEEWARD_SKIP_BUCKET_CHECK", value_name = "BOOL")]
-    pub skip_bucket_check: Option<String>,
+    pub(crate) skip_bucket_check: Option<String>,
 
     /// Whether clients verify the server's certificate. Only the flag can turn that off, not its
     /// variable
     #[arg(long, env = "LEEWARD_VERIFY_TLS", value_name = "BOOL")]
-    pub verify_tls: Option<String>,
+    pub(crate) verify_tls: Option<String>,
 
     /// Time limit for one run of the binlog collector
     #[arg(long, env = "LEEWARD_COLLECTOR_TIMEOUT", value_name = "SECONDS")]
-    pub collector_timeout: Option<String>,
+    pub(crate) collector_timeout: Option<String>,
 
     /// Time between two runs of the binlog collector. With 1.14 to 1.16, also their time limit
     #[arg(long, env = "LEEWARD_UPLOAD_INTERVAL", value_name = "SECONDS")]
-    pub upload_interval: Option<String>,
+    pub(crate) upload_interval: Option<String>,
 }
 
 impl RecoveryArgs {
@@ -296,35 +296,35 @@ impl RecoveryArgs {
 /// Selects the incident and its stage.
 #[derive(Debug, Clone, Args, Serialize)]
 #[command(next_help_heading = "Incident")]
-pub struct IncidentArgs {
+pub(crate) struct IncidentArgs {
     /// Kind of recovery [default: failover if the target is S3, buffer if it is volumes, repair if
     /// the diagnosis blames a setting]
     #[arg(long, env = "LEEWARD_ACTION")]
-    pub action: Option<Action>,
+    pub(crate) action: Option<Action>,
 
     /// Stage of the recovery
     #[arg(long, env = "LEEWARD_STAGE", value_enum, default_value_t = Stage::Protect)]
-    pub stage: Stage,
+    pub(crate) stage: Stage,
 
     /// Id of the incident [default: the open one of the same endpoint, else STORAGE-MMDD]
     #[arg(long, env = "LEEWARD_INCIDENT", value_name = "ID")]
-    pub incident: Option<String>,
+    pub(crate) incident: Option<String>,
 
     /// Why the recovery is needed. The text is recorded in Git
     #[arg(long, env = "LEEWARD_REASON", value_name = "TEXT")]
-    pub reason: Option<String>,
+    pub(crate) reason: Option<String>,
 
     /// Output of `diagnose --format json`, or `live` to diagnose the clusters now. Its cause and
     /// evidence go into Git
     #[arg(long, env = "LEEWARD_DIAGNOSIS", value_name = "FILE")]
-    pub diagnosis: Option<PathBuf>,
+    pub(crate) diagnosis: Option<PathBuf>,
 
     /// Name of a Backup that you have checked yourself
     ///
     /// For the stage resume or failback of one cluster, it must have succeeded on the storage that
     /// backups use after that stage. For a repair, you must have seen it at the new endpoint.
     #[arg(long, env = "LEEWARD_CONFIRMED_BACKUP", value_name = "NAME")]
-    pub confirmed_backup: Option<String>,
+    pub(crate) confirmed_backup: Option<String>,
 
     /// File from `verify --verdict-out` that proves a backup for the stage resume or failback.
     /// Repeat it for each cluster
@@ -334,22 +334,22 @@ pub struct IncidentArgs {
         value_name = "FILE",
         value_delimiter = ','
     )]
-    pub verdict: Vec<PathBuf>,
+    pub(crate) verdict: Vec<PathBuf>,
 
     /// The API server to read Backups from. It is filled in after parsing, from `--context` and
     /// `--kubeconfig`.
     #[arg(skip)]
-    pub api_server: Option<ApiServerArgs>,
+    pub(crate) api_server: Option<ApiServerArgs>,
 
     /// How the overlay is added to the kustomization
     #[arg(long, env = "LEEWARD_ACTIVATION", value_enum, default_value_t = Activation::Auto)]
-    pub activation: Activation,
+    pub(crate) activation: Activation,
 }
 
 /// How the overlay takes effect.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Activation {
+pub(crate) enum Activation {
     /// Try `component` first, then `append`
     Auto,
     /// A line in `components`

@@ -10,9 +10,9 @@ use clap::ArgMatches;
 use clap::error::ErrorKind;
 
 use super::matches::{find_on_command_line, is_on_command_line, is_set, long_name};
-use crate::model::incident::Action;
-use crate::model::setting::Setting;
-use crate::suggestion::{Arguments, Flag};
+use leeward_core::model::incident::Action;
+use leeward_core::model::setting::Setting;
+use leeward_core::suggestion::{Arguments, Flag};
 
 const SHARED_FLAGS: &[&str] = &["endpoint", "region", "ca_secret"];
 /// The flags that only the other actions use.

@@ -5,15 +5,15 @@ use serde_json::Value;
 
 use super::command_line::PROGRAM;
 use super::renamed_flags::use_new_names;
-use crate::redact;
-use crate::suggestion::{Arguments, Subcommand, placeholder};
+use leeward_core::redact;
+use leeward_core::suggestion::{Arguments, Subcommand, placeholder};
 
 /// Returns the flags in `args` that `subcommand` also accepts, without default values and with
 /// secrets redacted.
 ///
 /// `args` is a struct of parsed flags. Its serialized field names have to match clap's argument
 /// ids.
-pub fn repeat_flags(subcommand: Subcommand, args: &impl Serialize) -> Arguments {
+pub(crate) fn repeat_flags(subcommand: Subcommand, args: &impl Serialize) -> Arguments {
     // Serializing fails for a path that is not UTF-8. A placeholder shows that flags are missing.
     let Ok(mut fields) = serde_json::to_value(args) else {
         return Arguments::new().operand(placeholder("..."));

@@ -7,7 +7,7 @@
 use clap::ArgMatches;
 
 use super::matches::{find_on_command_line, is_from_variable, is_on_command_line, is_set};
-use crate::model::incident::Action;
+use leeward_core::model::incident::Action;
 
 /// The flags that name or define a target. The other parts of a definition require one of them.
 const TARGET_FLAGS: &[&str] = &["endpoint", "size", "to"];

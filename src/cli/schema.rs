@@ -4,7 +4,7 @@ use clap::ValueEnum;
 
 /// The documents that have a JSON Schema.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub enum SchemaArg {
+pub(crate) enum SchemaArg {
     /// leeward.yaml
     Config,
     /// What `advance --format json` prints

@@ -5,7 +5,7 @@ use clap::ArgMatches;
 use clap::parser::ValueSource;
 
 use super::{CommandArgs, CommandLine, RecoveryArgs, VerifySecretsArg};
-use crate::forge::ForgeKind;
+use leeward_adapters::forge::ForgeKind;
 use crate::state::settings::Settings;
 
 impl CommandLine {
@@ -13,7 +13,7 @@ impl CommandLine {
     ///
     /// Most workflows resolve the default context for each cluster, so it is not copied to
     /// `--context`. The permission to read Secrets never makes a command contact a cluster.
-    pub fn apply_settings(&mut self, settings: Settings) {
+    pub(crate) fn apply_settings(&mut self, settings: Settings) {
         let Settings {
             forge,
             context,
@@ -84,7 +84,7 @@ impl CommandLine {
 impl CommandArgs {
     /// Returns whether `leeward.yaml` has a default for any flag of the command. `init` and `rbac`
     /// read the file themselves, because it may not be committed yet.
-    pub fn uses_settings(&self) -> bool {
+    pub(crate) fn uses_settings(&self) -> bool {
         !matches!(
             self,
             Self::Demo(_)
@@ -111,7 +111,7 @@ impl CommandArgs {
     }
 
     /// Returns the value of `--remote`.
-    pub fn remote(&self) -> Option<&str> {
+    pub(crate) fn remote(&self) -> Option<&str> {
         match self {
             Self::Propose(args) => args.push.remote.as_deref(),
             Self::Preview(args) => args.comment.remote.as_deref(),

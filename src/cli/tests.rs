@@ -4,7 +4,7 @@ use clap::{Arg, ArgAction, Command, CommandFactory as _};
 
 use super::shared_variables::ignore_variable;
 use super::{CommandArgs, CommandLine, DryRunArg, repeat_flags};
-use crate::suggestion::{Subcommand, writing_flags};
+use leeward_core::suggestion::{Subcommand, writing_flags};
 
 fn all_flags() -> Vec<Arg> {
     let program = CommandLine::command();

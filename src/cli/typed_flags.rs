@@ -6,8 +6,8 @@ use clap::{Arg, ArgMatches, Command};
 use super::command_line::PROGRAM;
 use super::matches::{is_on_command_line, long_name};
 use super::{flag_rules, renamed_flags};
-use crate::redact::{redact_url_credentials, sanitize_line};
-use crate::suggestion::{Arguments, Flag, Subcommand, SuggestedCommand};
+use leeward_core::redact::{redact_url_credentials, sanitize_line};
+use leeward_core::suggestion::{Arguments, Flag, Subcommand, SuggestedCommand};
 
 /// The ids of the flags that say where and with which rights leeward works. Each comes after those
 /// that it needs.
@@ -25,12 +25,12 @@ const CARRIED_FLAGS: [&str; 9] = [
 
 /// A command as the user has typed it, with secrets redacted and without the flags for its output.
 #[derive(Debug, Clone, Default)]
-pub struct TypedCommand {
+pub(crate) struct TypedCommand {
     /// Empty if the caller has not parsed a command line.
     name: String,
     pub(crate) flags: Arguments,
     /// A sentence for each flag that the other flags leave without effect.
-    pub warnings: Vec<String>,
+    pub(crate) warnings: Vec<String>,
 }
 
 impl TypedCommand {

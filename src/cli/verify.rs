@@ -13,84 +13,84 @@ use super::ApiServerArgs;
 use super::build::LoadRestrictor;
 use super::duration::seconds_in;
 use super::publish::{CommentArgs, PipelineArgs};
-use crate::builder::BuilderChoice;
-use crate::model::incident::Stage;
+use leeward_adapters::builder::BuilderChoice;
+use leeward_core::model::incident::Stage;
 
 /// Arguments of `verify`.
 #[derive(Debug, Clone, Args)]
-pub struct VerifyArgs {
+pub(crate) struct VerifyArgs {
     #[command(flatten)]
-    pub proposal: ProposalArgs,
+    pub(crate) proposal: ProposalArgs,
 
     #[command(flatten)]
-    pub live: VerifyLiveArgs,
+    pub(crate) live: VerifyLiveArgs,
 
     #[command(flatten)]
-    pub backup: BackupArgs,
+    pub(crate) backup: BackupArgs,
 
     #[command(flatten)]
-    pub wait: WaitArgs,
+    pub(crate) wait: WaitArgs,
 
     #[command(flatten)]
-    pub comment: CommentArgs,
+    pub(crate) comment: CommentArgs,
 
     #[command(flatten)]
-    pub pipeline: PipelineArgs,
+    pub(crate) pipeline: PipelineArgs,
 }
 
 /// Selects the proposal to verify.
 #[derive(Debug, Clone, Args, Serialize)]
 #[command(next_help_heading = "Proposal")]
-pub struct ProposalArgs {
+pub(crate) struct ProposalArgs {
     /// Incident to verify [default: the only open one]
     #[arg(long, env = "LEEWARD_INCIDENT", value_name = "ID")]
-    pub incident: Option<String>,
+    pub(crate) incident: Option<String>,
 
     /// Stage to verify [default: the merged one, else the proposed one]
     #[arg(long, env = "LEEWARD_STAGE")]
-    pub stage: Option<Stage>,
+    pub(crate) stage: Option<Stage>,
 
     /// Cluster to verify [default: every cluster of the incident]
     ///
     /// CLUSTER is `[ROOT:][NAMESPACE/]NAME`. ROOT is the folder that deploys the cluster.
     #[arg(long, env = "LEEWARD_CLUSTER", value_name = "CLUSTER")]
-    pub cluster: Option<String>,
+    pub(crate) cluster: Option<String>,
 
     /// The GitOps repository, or a folder in it
     #[arg(long, env = "LEEWARD_REPO", value_name = "DIR", default_value = ".")]
     #[arg(help_heading = "Repository")]
-    pub repo: PathBuf,
+    pub(crate) repo: PathBuf,
 
     /// Revision that the change was merged into [default: the remote's default branch, else the
     /// checked-out one]
     #[arg(long, env = "LEEWARD_BASE", value_name = "REV")]
     #[arg(help_heading = "Repository")]
-    pub base: Option<String>,
+    pub(crate) base: Option<String>,
 
     /// Run `git fetch` first, and again while waiting for the merge
     #[arg(long, env = "LEEWARD_FETCH", value_parser = BoolishValueParser::new())]
     #[arg(help_heading = "Repository")]
-    pub fetch: bool,
+    pub(crate) fetch: bool,
 
     /// Which files a kustomization may read [default: none if Flux deploys the root, else
     /// root-only]
     #[arg(long, env = "LEEWARD_LOAD_RESTRICTOR")]
     #[arg(help_heading = "Repository")]
-    pub load_restrictor: Option<LoadRestrictor>,
+    pub(crate) load_restrictor: Option<LoadRestrictor>,
 
     /// Kustomize implementation to use
     #[arg(long, env = "LEEWARD_BUILDER", value_enum, default_value_t = BuilderChoice::Auto)]
     #[arg(help_heading = "Repository")]
-    pub builder: BuilderChoice,
+    pub(crate) builder: BuilderChoice,
 }
 
 /// Controls access to the Kubernetes API server.
 #[derive(Debug, Clone, Args, Serialize)]
 #[command(next_help_heading = "Kubernetes")]
-pub struct VerifyLiveArgs {
+pub(crate) struct VerifyLiveArgs {
     #[command(flatten)]
     #[serde(flatten)]
-    pub api_server: ApiServerArgs,
+    pub(crate) api_server: ApiServerArgs,
 
     /// Check the backup with the keys in the storages' Secrets [default: `readSecrets` of
     /// leeward.yaml]
@@ -98,24 +98,23 @@ pub struct VerifyLiveArgs {
     /// This is the same as `--secrets values`.
     #[arg(long, env = "LEEWARD_READ_SECRETS", value_parser = BoolishValueParser::new())]
     #[serde(skip)]
-    #[doc(hidden)]
-    pub read_secrets: bool,
+    pub(crate) read_secrets: bool,
 
     /// How much to read of the storages' Secrets
     ///
     /// Values are never shown.
     #[arg(long, env = "LEEWARD_SECRETS", value_enum, default_value_t = VerifySecretsArg::None)]
-    pub secrets: VerifySecretsArg,
+    pub(crate) secrets: VerifySecretsArg,
 
     /// Version of the operator, if neither leeward.yaml nor `crVersion` has it
     #[arg(long, env = "LEEWARD_OPERATOR_VERSION", value_name = "VERSION")]
-    pub operator_version: Option<String>,
+    pub(crate) operator_version: Option<String>,
 }
 
 /// How much of each Secret `verify` may read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum VerifySecretsArg {
+pub(crate) enum VerifySecretsArg {
     /// Nothing
     None,
     /// Whether they exist
@@ -127,65 +126,64 @@ pub enum VerifySecretsArg {
 /// Selects the backup that shows whether the new storage works.
 #[derive(Debug, Clone, Args, Serialize)]
 #[command(next_help_heading = "Backup")]
-pub struct BackupArgs {
+pub(crate) struct BackupArgs {
     /// Start a test backup on the new storage
     ///
     /// A valid test backup from an earlier run is reused.
     #[arg(long, env = "LEEWARD_TEST_BACKUP", value_parser = BoolishValueParser::new())]
-    pub test_backup: bool,
+    pub(crate) test_backup: bool,
 
     /// Wait for this existing Backup object instead of creating a test backup
     #[arg(long, env = "LEEWARD_BACKUP", value_name = "NAME")]
-    pub backup: Option<String>,
+    pub(crate) backup: Option<String>,
 
     /// The older name of --test-storage
     #[arg(long, env = "LEEWARD_STORAGE", value_name = "NAME")]
     #[arg(hide = true)]
-    pub storage: Option<String>,
+    pub(crate) storage: Option<String>,
 
     /// Storage for the test backup [default: the first one that a moved schedule writes to]
     ///
     /// --storage does the same.
     #[arg(long, env = "LEEWARD_TEST_STORAGE", value_name = "NAME")]
     #[serde(skip)]
-    #[doc(hidden)]
-    pub test_storage: Option<String>,
+    pub(crate) test_storage: Option<String>,
 
     /// Download every chunk of the backup and verify its checksum
     ///
     /// Without it, leeward reads the listing, the metadata, and a sample of the chunks for
     /// which the storage reports no checksum.
     #[arg(long, env = "LEEWARD_DEEP", value_parser = BoolishValueParser::new())]
-    pub deep: bool,
+    pub(crate) deep: bool,
 
     /// File with keys that can list and read the objects of the backup
     ///
     /// Without it, the keys come from the Secret if --secrets is `values`, else from
     /// `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`.
     #[arg(long, env = "LEEWARD_CREDENTIALS", value_name = "FILE")]
-    pub credentials: Option<PathBuf>,
+    pub(crate) credentials: Option<PathBuf>,
 
     /// PEM file with the CA of the storage, if its Secret is not read
     #[arg(long, env = "LEEWARD_CA_FILE", value_name = "FILE")]
-    pub ca_file: Option<PathBuf>,
+    pub(crate) ca_file: Option<PathBuf>,
 
     /// Write restore manifests to this file: for the best backup, and for the best one on another
     /// server
     ///
     /// Nothing is applied. An existing file is overwritten only if an earlier run wrote it.
     #[arg(long, env = "LEEWARD_RESTORE_MANIFEST", value_name = "FILE")]
-    pub restore_manifest: Option<PathBuf>,
+    pub(crate) restore_manifest: Option<PathBuf>,
 }
 
 /// Controls how long `verify` waits, and where it saves the verdict.
 #[derive(Debug, Clone, Args, Serialize)]
 #[command(next_help_heading = "Waiting")]
-pub struct WaitArgs {
+pub(crate) struct WaitArgs {
     /// The older name of --wait-timeout
     #[arg(long, env = "LEEWARD_TIMEOUT", value_name = "DURATION")]
     #[arg(default_value_t = 1800, value_parser = seconds_in(0..=604_800))]
     #[arg(hide = true)]
-    pub timeout: u64,
+    pub(crate) timeout: u64,
 
     /// Stop waiting after this time; 0 checks only once [default: 1800]
     ///
@@ -193,17 +191,16 @@ pub struct WaitArgs {
     #[arg(long, env = "LEEWARD_WAIT_TIMEOUT", value_name = "TIME")]
     #[arg(value_parser = seconds_in(0..=604_800))]
     #[serde(skip)]
-    #[doc(hidden)]
-    pub wait_timeout: Option<u64>,
+    pub(crate) wait_timeout: Option<u64>,
 
     /// Ask Flux or Argo CD to sync now, by an annotation on its object
     #[arg(long, env = "LEEWARD_RECONCILE", value_parser = BoolishValueParser::new())]
-    pub reconcile: bool,
+    pub(crate) reconcile: bool,
 
     /// Also write the verdict to this file, for `propose --stage resume --verdict`
     ///
     /// An existing file is overwritten only if it holds a verdict.
     #[arg(long, env = "LEEWARD_VERDICT_OUT", value_name = "FILE")]
     #[arg(help_heading = "Output")]
-    pub verdict_out: Option<PathBuf>,
+    pub(crate) verdict_out: Option<PathBuf>,
 }

@@ -6,11 +6,11 @@ use jiff::Timestamp;
 
 use super::CommandOutput;
 use super::context::require_configured_context;
-use crate::cli::{BackupsFlags, Format, repeat_flags};
+use crate::cli::{BackupsArgs, Format, repeat_flags};
 use crate::console::progress;
-use crate::integrity::Depth;
+use leeward_core::integrity::Depth;
 use crate::state::{BuildOptions, RepositoryOptions, Workspace};
-use crate::suggestion::Subcommand;
+use leeward_core::suggestion::Subcommand;
 use crate::workflow::backups::verify::{
     self, LiveSource, RestoreRequest, UrlSource, VerificationOutcome, VerificationRequest,
     VerificationSource,
@@ -19,7 +19,7 @@ use crate::workflow::backups::{self, AllOutcome, BackupsRequest};
 use crate::workflow::shared::integrity::CheckOptions;
 
 pub(super) fn run(
-    args: &BackupsFlags,
+    args: &BackupsArgs,
     format: Format,
     now: Timestamp,
 ) -> anyhow::Result<CommandOutput> {
@@ -67,7 +67,7 @@ pub(super) fn run(
 
 fn run_verification(
     workspace: &Workspace,
-    args: &BackupsFlags,
+    args: &BackupsArgs,
     timeout: Duration,
     format: Format,
     now: Timestamp,
@@ -134,7 +134,7 @@ fn run_verification(
     })
 }
 
-fn repository_options(args: &BackupsFlags) -> RepositoryOptions {
+fn repository_options(args: &BackupsArgs) -> RepositoryOptions {
     RepositoryOptions {
         path: args.repo.clone(),
         base: args.base.clone(),

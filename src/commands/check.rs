@@ -5,12 +5,12 @@ use jiff::Timestamp;
 use super::CommandOutput;
 use super::monitoring::{Job, Monitoring};
 use crate::cli::{CheckArgs, Format};
-use crate::failure::usage;
-use crate::net::pushgateway::Metrics;
-use crate::report::ReadinessReport;
+use leeward_core::failure::usage;
+use leeward_adapters::net::pushgateway::Metrics;
+use leeward_core::report::ReadinessReport;
 use crate::state::RepositoryOptions;
 use crate::state::config::ConfigFile;
-use crate::suggestion::{Hint, placeholder};
+use leeward_core::suggestion::{Hint, placeholder};
 use crate::workflow::check::{self, CheckRequest};
 
 pub(super) fn run(

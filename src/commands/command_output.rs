@@ -1,26 +1,26 @@
 //! What a command returns for `main` to print.
 
 use crate::cli::Format;
-use crate::failure::Failure;
-use crate::report::{Report, StyledText};
+use leeward_core::failure::Failure;
+use leeward_core::report::{Report, StyledText};
 
 /// Separates the screens of a long output. An interactive terminal waits for Enter there.
-pub const SCREEN_END: char = '\u{c}';
+pub(crate) const SCREEN_END: char = '\u{c}';
 
 /// The output and exit code of a command.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct CommandOutput {
+pub(crate) struct CommandOutput {
     /// For stdout.
-    pub text: String,
-    pub exit_code: u8,
+    pub(crate) text: String,
+    pub(crate) exit_code: u8,
     /// The same text with styles, if it is a report for a terminal.
-    pub styled: Option<StyledText>,
+    pub(crate) styled: Option<StyledText>,
     /// For stderr: an error that did not prevent the report.
-    pub failure: Option<Failure>,
+    pub(crate) failure: Option<Failure>,
     /// Whether `text` already explains `failure`, so that a terminal need not show it again.
-    pub is_failure_in_text: bool,
+    pub(crate) is_failure_in_text: bool,
     /// For stderr: remarks that are not part of the report.
-    pub notes: Vec<String>,
+    pub(crate) notes: Vec<String>,
 }
 
 impl CommandOutput {
@@ -72,7 +72,7 @@ impl CommandOutput {
 
     /// Records that an additional step, such as posting a comment, failed.
     pub(super) fn add_failure(&mut self, error: &anyhow::Error) {
-        let failure = crate::errors::to_external_failure(error);
+        let failure = leeward_adapters::errors::to_external_failure(error);
         self.exit_code = self.exit_code.max(failure.kind.exit_code());
         self.failure.get_or_insert(failure);
     }

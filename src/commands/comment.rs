@@ -8,9 +8,9 @@ use anyhow::Context as _;
 use super::CommandOutput;
 use super::outputs::StepOutputs;
 use crate::cli::CommentArgs;
-use crate::forge::CommentCounts;
-use crate::git::Repository;
-use crate::report::Report;
+use leeward_adapters::forge::CommentCounts;
+use leeward_adapters::git::Repository;
+use leeward_core::report::Report;
 use crate::workflow::shared::comments::{CommentRequest, PullSearch, ScopedReport, post_comments};
 
 /// The settings for posting the reports of a run.

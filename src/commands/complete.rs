@@ -13,10 +13,10 @@ use clap::CommandFactory as _;
 use clap_complete::env::{CompleteEnv, Shells};
 use clap_complete::{ArgValueCandidates, CompletionCandidate, Shell};
 
-use crate::builder::BuilderChoice;
+use leeward_adapters::builder::BuilderChoice;
 use crate::cli::CommandLine;
 use crate::state::{BuildOptions, Deployment, RepositoryOptions, Workspace};
-use crate::suggestion::quoted;
+use leeward_core::suggestion::quoted;
 use crate::workflow::completion;
 
 /// The script sets this variable to request candidates.
@@ -26,7 +26,7 @@ const LOOKUP_TIMEOUT: Duration = Duration::from_secs(2);
 type NameLookup = fn(&Deployment) -> anyhow::Result<BTreeSet<String>>;
 
 /// Prints the candidates if the completion script started this process, and returns whether it did.
-pub fn complete() -> bool {
+pub(crate) fn complete() -> bool {
     let current_dir = std::env::current_dir().ok();
     // An error can only come from a completion request, so it counts as handled.
     CompleteEnv::with_factory(command_with_candidates)

@@ -10,11 +10,11 @@ use super::CommandOutput;
 use super::diagnosed_recovery::complete_recoveries;
 use super::session::Session;
 use crate::cli::{DiagnoseArgs, Format, ProbeArgs, repeat_flags};
-use crate::kubernetes::KubeOptions;
-use crate::next_step::by_hand::UserStep;
+use leeward_adapters::kubernetes::KubeOptions;
+use leeward_core::next_step::by_hand::UserStep;
 use crate::state::credentials_file::CredentialsFile;
 use crate::state::{RepositoryOptions, Workspace};
-use crate::suggestion::{Hint, Subcommand};
+use leeward_core::suggestion::{Hint, Subcommand};
 use crate::workflow::diagnose::{
     self, AllOutcome, DiagnoseRequest, DiagnosisOptions, DiagnosisSubject, ProbeOptions, ProbeScope,
 };

@@ -2,10 +2,10 @@
 
 use super::live_diagnosis::LIVE_DIAGNOSIS;
 use super::session::Session;
-use crate::model::cluster::Cluster;
-use crate::model::incident::Action;
+use leeward_core::model::cluster::Cluster;
+use leeward_core::model::incident::Action;
 use crate::state::Workspace;
-use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
+use leeward_core::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
 use crate::workflow::diagnose::{AllOutcome, DiagnoseRequest};
 
 /// Where Git has the diagnosed clusters.

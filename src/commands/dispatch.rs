@@ -13,20 +13,20 @@ use super::{
 };
 use crate::cli::{CommandArgs, CommandLine, Format};
 use crate::console::Console;
-use crate::failure::{Failure, usage};
-use crate::git::Repository;
-use crate::report::escaped;
+use leeward_core::failure::{Failure, usage};
+use leeward_adapters::git::Repository;
+use leeward_core::report::escaped;
 use crate::state::settings::Settings;
 use crate::state::{BuildOptions, Workspace};
-use crate::suggestion::Hint;
+use leeward_core::suggestion::Hint;
 
 /// Returns whether `--repo`, which defaults to the current folder, is inside a Git repository.
-pub fn is_in_repository(line: &CommandLine) -> bool {
+pub(crate) fn is_in_repository(line: &CommandLine) -> bool {
     Repository::is_inside_repository(&line.command.repository().path)
 }
 
 /// Fills in the unset flags of `line` from the `leeward.yaml` of the base revision.
-pub fn load_settings(line: &mut CommandLine) {
+pub(crate) fn load_settings(line: &mut CommandLine) {
     let options = line.command.repository();
     let workspace = Workspace::new(&options, BuildOptions::default());
     if line.command.uses_settings()
@@ -40,7 +40,7 @@ pub fn load_settings(line: &mut CommandLine) {
 /// Runs the command of `line`. Commands that wait pass their current state to `show_progress`.
 ///
 /// `program` is the path of the executable, which the demo starts and `init` offers to upload.
-pub fn execute(
+pub(crate) fn execute(
     program: &Path,
     line: &CommandLine,
     now: Timestamp,

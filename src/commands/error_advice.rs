@@ -4,23 +4,23 @@ use clap::CommandFactory as _;
 
 use super::session::Session;
 use crate::cli::CommandLine;
-use crate::model::incident::Stage;
-use crate::next_step::by_hand;
+use leeward_core::model::incident::Stage;
+use leeward_core::next_step::by_hand;
 use crate::state::RepositoryOptions;
-use crate::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand};
+use leeward_core::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand};
 
 /// The advice below an error.
 #[derive(Default)]
-pub struct ErrorAdvice {
-    pub hint: Option<Hint>,
+pub(crate) struct ErrorAdvice {
+    pub(crate) hint: Option<Hint>,
     /// The command to run if the hint consists of flags.
-    pub next: Option<SuggestedCommand>,
+    pub(crate) next: Option<SuggestedCommand>,
 }
 
 impl ErrorAdvice {
     /// Like `fit_hint`, but a suggested command also inherits the flags of `line` that select the
     /// site and the forge, and that allow reading Secrets.
-    pub fn new(line: &CommandLine, hint: &Hint) -> Self {
+    pub(crate) fn new(line: &CommandLine, hint: &Hint) -> Self {
         match fit_hint(line.command.name(), &line.command.repository(), hint) {
             Some(Hint::Flags(flags)) => Self {
                 next: apply_flags(line, &flags),

@@ -1,11 +1,10 @@
 //! Explains why an output shows `***` in place of storage settings.
 
-use crate::model::name::abbreviate_list;
-use crate::redact::{REDACTED, secret_filter};
+use leeward_core::model::name::abbreviate_list;
+use leeward_core::redact::{REDACTED, secret_filter};
 
 /// Returns a note if `output` hides settings, and Git does not show why.
-#[doc(hidden)]
-pub fn unknown_source_note(output: &str) -> Option<String> {
+pub(crate) fn unknown_source_note(output: &str) -> Option<String> {
     if !output.contains(REDACTED) && !output.contains("HIDDEN_") {
         return None;
     }

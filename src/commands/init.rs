@@ -6,9 +6,9 @@ use std::time::Duration;
 use super::CommandOutput;
 use crate::cli::{Format, InitArgs};
 use crate::console::{Console, is_interactive};
-use crate::failure::usage;
-use crate::kubernetes::KubeOptions;
-use crate::setup::{Interval, ReleaseUrl, parse_image};
+use leeward_core::failure::usage;
+use leeward_adapters::kubernetes::KubeOptions;
+use leeward_core::setup::{Interval, ReleaseUrl, parse_image};
 use crate::workflow::setup::init::{self, InitRequest};
 use crate::workflow::setup::{ContextSearch, Prompt};
 

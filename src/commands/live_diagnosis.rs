@@ -5,11 +5,11 @@ use std::time::Duration;
 use jiff::Timestamp;
 
 use crate::cli::RecoveryArgs;
-use crate::diagnose::Cause;
-use crate::failure::refused;
-use crate::report::{DiagnosisFilter, DiagnosisReport};
+use leeward_core::diagnose::Cause;
+use leeward_core::failure::refused;
+use leeward_core::report::{DiagnosisFilter, DiagnosisReport};
 use crate::state::{RepositoryOptions, Workspace};
-use crate::suggestion::Arguments;
+use leeward_core::suggestion::Arguments;
 use crate::workflow::diagnose::{
     self, AllOutcome, DiagnoseRequest, DiagnosisOptions, DiagnosisSubject, ProbeOptions,
 };

@@ -9,7 +9,6 @@ mod build;
 mod check;
 mod command_output;
 mod comment;
-mod compat;
 mod complete;
 mod context;
 mod demo;
@@ -37,12 +36,8 @@ mod status;
 mod verify;
 mod withdraw;
 
-pub use command_output::{CommandOutput, SCREEN_END};
-pub use compat::{adapt_hint, apply_settings, has_repository, run};
-pub use complete::complete;
-#[doc(hidden)]
-pub use dispatch::{execute, is_in_repository, load_settings};
-#[doc(hidden)]
-pub use error_advice::ErrorAdvice;
-#[doc(hidden)]
-pub use hidden_settings::unknown_source_note;
+pub(crate) use command_output::{CommandOutput, SCREEN_END};
+pub(crate) use complete::complete;
+pub(crate) use dispatch::{execute, is_in_repository, load_settings};
+pub(crate) use error_advice::ErrorAdvice;
+pub(crate) use hidden_settings::unknown_source_note;

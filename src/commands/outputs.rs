@@ -11,12 +11,12 @@ use anyhow::Context as _;
 
 use super::CommandOutput;
 use crate::cli::PipelineArgs;
-use crate::errors::error_messages;
-use crate::failure::{hint_of, kind_of};
-use crate::model::finding::{Finding, Level};
-use crate::report;
-use crate::report::FindingReport;
-use crate::system::atomic_file;
+use leeward_adapters::errors::error_messages;
+use leeward_core::failure::{hint_of, kind_of};
+use leeward_core::model::finding::{Finding, Level};
+use leeward_core::report;
+use leeward_core::report::FindingReport;
+use leeward_adapters::system::atomic_file;
 
 /// The results that a command passes to the pipeline.
 #[derive(Debug, Clone, Default)]

@@ -7,7 +7,7 @@ use super::recovery::{check_typed_flags, open_workspace, to_recovery_request, up
 use super::recovery_output::to_output;
 use super::session::Session;
 use crate::cli::{Format, PlanArgs};
-use crate::suggestion::{Arguments, Flag};
+use leeward_core::suggestion::{Arguments, Flag};
 use crate::workflow::plan::{self, PlanRequest};
 
 pub(super) fn run(

@@ -10,8 +10,8 @@ use super::CommandOutput;
 use super::comment::CommentStep;
 use super::outputs::{self, StepOutputs, StepResult};
 use super::session::Session;
-use crate::cli::{DryRunArg, Format, PreviewFlags, SecretsArg};
-use crate::report::Report as _;
+use crate::cli::{DryRunArg, Format, PreviewArgs, SecretsArg};
+use leeward_core::report::Report as _;
 use crate::state::{RepositoryOptions, Workspace};
 use crate::workflow::preview::{self, LiveOptions, PreviewRequest, SecretAccess};
 use crate::workflow::shared::comments::{PullSearch, ScopedReport};
@@ -24,7 +24,7 @@ const CHANGES_FOUND: u8 = 1;
 const MAX_SUMMARY_BYTES: usize = 1_000_000;
 
 pub(super) fn run(
-    args: &PreviewFlags,
+    args: &PreviewArgs,
     session: &Session<'_>,
     format: Format,
     now: Timestamp,
@@ -37,7 +37,7 @@ pub(super) fn run(
 }
 
 fn preview_and_comment(
-    args: &PreviewFlags,
+    args: &PreviewArgs,
     session: &Session<'_>,
     format: Format,
     now: Timestamp,
@@ -103,15 +103,15 @@ fn preview_and_comment(
 
 /// Returns the key that identifies this job's comment. Jobs that differ in `--context`, `--cluster`
 /// or `--git-only` keep separate comments.
-fn comment_scope(args: &PreviewFlags) -> String {
+fn comment_scope(args: &PreviewArgs) -> String {
     let context = args.live.api_server.context.as_deref().unwrap_or_default();
     let clusters: BTreeSet<&str> = args.change.cluster.iter().map(String::as_str).collect();
     let mode = if args.live.git_only { "\ngit-only" } else { "" };
     format!("{context}\n{}{mode}", Vec::from_iter(clusters).join(","))
 }
 
-fn to_request(args: &PreviewFlags) -> PreviewRequest {
-    let PreviewFlags { change, live, .. } = args;
+fn to_request(args: &PreviewArgs) -> PreviewRequest {
+    let PreviewArgs { change, live, .. } = args;
     let build = args.builder.to_options();
 
     PreviewRequest {

@@ -8,8 +8,8 @@ use super::recovery::{check_typed_flags, open_workspace, to_recovery_request, up
 use super::recovery_output::to_output;
 use super::session::Session;
 use crate::cli::{Format, ProposeArgs};
-use crate::git::Signing;
-use crate::report::{PlanReport, Report as _};
+use leeward_adapters::git::Signing;
+use leeward_core::report::{PlanReport, Report as _};
 use crate::workflow::propose::{self, ProposeRequest, PullRequestOptions, PushOptions};
 use crate::workflow::recovery::RecoveryRequest;
 

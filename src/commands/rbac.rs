@@ -2,7 +2,7 @@
 
 use super::CommandOutput;
 use crate::cli::RbacArgs;
-use crate::setup::Account;
+use leeward_core::setup::Account;
 use crate::workflow::setup::rbac::{self, RbacRequest};
 
 pub(super) fn run(args: &RbacArgs) -> anyhow::Result<CommandOutput> {

@@ -9,24 +9,24 @@ use super::live_diagnosis::{LIVE_DIAGNOSIS, diagnose_for_recovery};
 use super::repair::parse_repair;
 use super::session::Session;
 use crate::cli::{Activation, IncidentArgs, RecoveryArgs, TargetArgs, repeat_flags};
-use crate::errors::to_failure;
-use crate::failure::Failure;
-use crate::model::incident::{Action, Stage};
-use crate::model::name::{IncidentId, parse_object_name};
-use crate::model::target::{SecretKeyRef, Target};
-use crate::model::target_entry::{CaEntry, TargetEntry, TargetSyntax, TargetType};
-use crate::model::version::Version;
-use crate::plan::StorageScope;
-use crate::plan::selection::{may_contradict_incident, refuse_contradiction};
-use crate::redact;
-use crate::redact::sanitize_line;
-use crate::render::overlay::ActivationMethod;
-use crate::report::{DiagnosisFilter, parse_verdicts};
+use leeward_adapters::errors::to_failure;
+use leeward_core::failure::Failure;
+use leeward_core::model::incident::{Action, Stage};
+use leeward_core::model::name::{IncidentId, parse_object_name};
+use leeward_core::model::target::{SecretKeyRef, Target};
+use leeward_core::model::target_entry::{CaEntry, TargetEntry, TargetSyntax, TargetType};
+use leeward_core::model::version::Version;
+use leeward_core::plan::StorageScope;
+use leeward_core::plan::selection::{may_contradict_incident, refuse_contradiction};
+use leeward_core::redact;
+use leeward_core::redact::sanitize_line;
+use leeward_core::render::overlay::ActivationMethod;
+use leeward_core::report::{DiagnosisFilter, parse_verdicts};
 use crate::state::config::ConfigFile;
 use crate::state::files;
 use crate::state::incidents::Incidents;
 use crate::state::{RepositoryOptions, Workspace};
-use crate::suggestion::{Arguments, Subcommand, SuggestedCommand, placeholder};
+use leeward_core::suggestion::{Arguments, Subcommand, SuggestedCommand, placeholder};
 use crate::workflow::recovery::{
     IncidentOptions, KeyOptions, MissingOption, RecoveryFlags, RecoveryRequest, SavedDiagnosis,
     SavedVerdict, SelectionOptions, TargetOptions,
@@ -149,7 +149,7 @@ fn read_diagnosis_file(path: &Path, args: &RecoveryArgs) -> anyhow::Result<Saved
     const MAX_BYTES: u64 = 64 << 20;
 
     files::read_text(path, MAX_BYTES, SavedDiagnosis::source_command())
-        .and_then(|text| SavedDiagnosis::parse_for(&text, to_filter(args)))
+        .and_then(|text| SavedDiagnosis::parse(&text, to_filter(args)))
         .with_context(|| format!("failed to read diagnosis `{}`", path.display()))
 }
 
@@ -279,7 +279,7 @@ fn parse_inline_target(args: &TargetArgs) -> Result<Option<Target>, Failure> {
 
 impl RecoveryArgs {
     /// Sets a flag to the value that the user picked at a prompt.
-    pub fn set_option(&mut self, option: MissingOption, value: String) {
+    pub(crate) fn set_option(&mut self, option: MissingOption, value: String) {
         match option {
             MissingOption::Storage => self.selection.storage = Some(value),
             MissingOption::Target => self.target.to = Some(value),

@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 use super::CommandOutput;
 use super::session::Session;
 use crate::cli::Format;
-use crate::next_step::by_hand::{self, UserStep};
-use crate::plan::selection::warn_unused_flags;
-use crate::report::{PlanReport, PullRequestStatus};
-use crate::suggestion::{Flag, Hint, Subcommand};
+use leeward_core::next_step::by_hand::{self, UserStep};
+use leeward_core::plan::selection::warn_unused_flags;
+use leeward_core::report::{PlanReport, PullRequestStatus};
+use leeward_core::suggestion::{Flag, Hint, Subcommand};
 use crate::workflow::recovery::RecoveryOutcome;
 
 pub(super) fn to_output(

@@ -4,8 +4,8 @@ use clap::CommandFactory as _;
 
 use super::CommandOutput;
 use crate::cli::{CommandLine, SchemaArg};
-use crate::model::config::Config;
-use crate::report::{
+use leeward_core::model::config::Config;
+use leeward_core::report::{
     AdvanceOutcome, BackupVerificationReport, CheckReport, DiagnosisList, DiagnosisReport,
     StatusReport, VerdictListReport, VerdictReport,
 };

@@ -3,11 +3,11 @@
 use anyhow::Context as _;
 
 use crate::cli::{RecoveryArgs, TargetArgs};
-use crate::failure::{Failure, usage};
-use crate::model::incident::{Action, Stage};
-use crate::model::repair::RepairSettings;
-use crate::model::setting::{Setting, SuggestedSetting};
-use crate::suggestion::{Flag, Hint};
+use leeward_core::failure::{Failure, usage};
+use leeward_core::model::incident::{Action, Stage};
+use leeward_core::model::repair::RepairSettings;
+use leeward_core::model::setting::{Setting, SuggestedSetting};
+use leeward_core::suggestion::{Flag, Hint};
 use crate::workflow::recovery::{RepairOptions, SavedDiagnosis};
 
 /// Returns `None` unless the flags or the diagnosis ask for a repair.

@@ -5,10 +5,10 @@ use std::time::Duration;
 use super::CommandOutput;
 use super::session::Session;
 use crate::cli::{Format, WithdrawArgs};
-use crate::model::name::IncidentId;
-use crate::next_step::by_hand;
+use leeward_core::model::name::IncidentId;
+use leeward_core::next_step::by_hand;
 use crate::state::RepositoryOptions;
-use crate::suggestion::{Hint, Subcommand, SuggestedCommand};
+use leeward_core::suggestion::{Hint, Subcommand, SuggestedCommand};
 use crate::workflow::withdraw::{WithdrawOutcome, WithdrawRequest, withdraw};
 
 pub(super) fn run(

@@ -7,8 +7,8 @@ use std::time::{Duration, Instant};
 
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 
-use crate::model::quantity::format_size;
-use crate::{redact, report};
+use leeward_core::model::quantity::format_size;
+use leeward_core::{redact, report};
 
 const DOWNLOAD_LINE_INTERVAL: Duration = Duration::from_secs(10);
 
@@ -46,18 +46,18 @@ impl ProgressState {
 }
 
 /// Returns whether stderr is a terminal that can update a line in place.
-pub fn can_redraw() -> bool {
+pub(crate) fn can_redraw() -> bool {
     !ProgressDrawTarget::stderr().is_hidden()
 }
 
 /// Updates the progress line of a terminal. On other streams, writes a new line whenever the
 /// message changes.
-pub fn show(message: &str) {
+pub(crate) fn show(message: &str) {
     show_message(&mut lock_state(), message);
 }
 
 /// Like [`show`], but leaves the bar of an unfinished download in place.
-pub fn show_unless_downloading(message: &str) {
+pub(crate) fn show_unless_downloading(message: &str) {
     let mut state = lock_state();
     if (state.download.as_ref()).is_none_or(|download| download.is_complete) {
         show_message(&mut state, message);
@@ -86,7 +86,7 @@ fn show_message(state: &mut ProgressState, message: &str) {
 
 /// Shows a progress bar for the download of a backup. On other streams than a terminal, writes a
 /// line every few seconds, and one at the end.
-pub fn show_download(backup: &str, received: u64, total: u64) {
+pub(crate) fn show_download(backup: &str, received: u64, total: u64) {
     let mut state = lock_state();
     if state.is_finished {
         return;
@@ -128,7 +128,7 @@ pub fn show_download(backup: &str, received: u64, total: u64) {
 }
 
 /// Writes a permanent line above the progress line.
-pub fn log_line(line: &str) {
+pub(crate) fn log_line(line: &str) {
     let line = sanitize(line);
     match &lock_state().bar {
         Some(bar) => bar.suspend(|| write_line(&line)),
@@ -137,7 +137,7 @@ pub fn log_line(line: &str) {
 }
 
 /// Removes the progress line and ignores later updates.
-pub fn finish() {
+pub(crate) fn finish() {
     lock_state().is_finished = true;
     clear();
 }

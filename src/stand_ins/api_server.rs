@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use super::http::{Handler, Request, Response, json_response, parameter, response};
 use super::text_at;
-use crate::model::json_merge::merge_values;
+use leeward_core::model::json_merge::merge_values;
 
 pub(super) const CLUSTER: &str = "PerconaXtraDBCluster";
 pub(super) const BACKUP: &str = "PerconaXtraDBClusterBackup";

@@ -16,7 +16,7 @@ use serde_json::Value;
 use tokio::net::TcpListener;
 use tokio::sync::oneshot;
 
-use crate::model::percent::percent_decode;
+use leeward_core::model::percent::percent_decode;
 
 const MAX_REQUEST_BYTES: usize = 1024 * 1024;
 

@@ -8,7 +8,7 @@ use jiff::Timestamp;
 
 use super::backup_files::{Files, md5_hex};
 use super::http::{Handler, Request, Response, parameter, response};
-use crate::model::percent::percent_decode;
+use leeward_core::model::percent::percent_decode;
 
 #[derive(Default)]
 pub(crate) struct Storage {

@@ -4,28 +4,28 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
 
-use crate::failure::{Failure, refused};
-use crate::git::{Repository, Tree};
-use crate::kustomize::encoding;
-use crate::kustomize::files::Files as _;
-use crate::model::config::{self, Config};
-use crate::model::finding::{Finding, ids};
-use crate::model::yaml;
-use crate::redact;
+use leeward_core::failure::{Failure, refused};
+use leeward_adapters::git::{Repository, Tree};
+use leeward_kustomize::encoding;
+use leeward_kustomize::files::Files as _;
+use leeward_core::model::config::{self, Config};
+use leeward_core::model::finding::{Finding, ids};
+use leeward_core::model::yaml;
+use leeward_core::redact;
 use crate::state::files;
-use crate::suggestion::{Flag, Hint, placeholder};
+use leeward_core::suggestion::{Flag, Hint, placeholder};
 
 /// A configuration file that replaces the `leeward.yaml` of the base branch.
 #[derive(Clone)]
-pub struct ConfigFile {
-    pub path: PathBuf,
-    pub config: Config,
+pub(crate) struct ConfigFile {
+    pub(crate) path: PathBuf,
+    pub(crate) config: Config,
     /// Whether `plan` found the file in the work tree, without `--config`.
-    pub is_implicit: bool,
+    pub(crate) is_implicit: bool,
 }
 
 impl ConfigFile {
-    pub fn read(path: &Path) -> anyhow::Result<Self> {
+    pub(crate) fn read(path: &Path) -> anyhow::Result<Self> {
         let config = files::read_text(
             path,
             yaml::MAX_CONFIG_BYTES as u64,
@@ -47,7 +47,7 @@ fn parse_config(text: &str) -> Result<Config, Failure> {
 }
 
 /// Parses the `leeward.yaml` of a tree, if it has one.
-pub fn read_committed_config(tree: &Tree<'_>) -> anyhow::Result<Option<Config>> {
+pub(crate) fn read_committed_config(tree: &Tree<'_>) -> anyhow::Result<Option<Config>> {
     let Some((name, text)) = config_text(tree)? else {
         return Ok(None);
     };
@@ -58,7 +58,7 @@ pub fn read_committed_config(tree: &Tree<'_>) -> anyhow::Result<Option<Config>> 
 
 /// Returns `leeward.yaml` for a command that only shows live state. An invalid file is ignored,
 /// with a warning.
-pub fn config_or_warning(tree: &Tree<'_>) -> (Config, Option<Finding>) {
+pub(crate) fn config_or_warning(tree: &Tree<'_>) -> (Config, Option<Finding>) {
     match read_committed_config(tree) {
         Ok(config) => (config.unwrap_or_default(), None),
         Err(error) => {
@@ -77,7 +77,7 @@ pub fn config_or_warning(tree: &Tree<'_>) -> (Config, Option<Finding>) {
 ///
 /// # Errors
 /// Refuses a file that is not text, and a tree with two configuration files.
-pub fn config_text(tree: &Tree<'_>) -> anyhow::Result<Option<(&'static str, String)>> {
+pub(crate) fn config_text(tree: &Tree<'_>) -> anyhow::Result<Option<(&'static str, String)>> {
     let mut names = Vec::new();
     for name in config::CONFIG_FILE_NAMES {
         if tree.entry(name)?.is_some() {
@@ -106,7 +106,7 @@ pub fn config_text(tree: &Tree<'_>) -> anyhow::Result<Option<(&'static str, Stri
 
 /// Returns the path of the work tree's `leeward.yaml` if it has uncommitted changes or is missing
 /// from the base.
-pub fn uncommitted_config(
+pub(crate) fn uncommitted_config(
     repository: &Repository,
     base: &Tree<'_>,
 ) -> anyhow::Result<Option<PathBuf>> {

@@ -10,10 +10,10 @@ use anyhow::Context as _;
 use base64::Engine as _;
 use serde_json::Value;
 
-use crate::failure::{Failure, refused};
-use crate::kustomize::encoding;
-use crate::s3::S3Credentials;
-use crate::suggestion::{Flag, Hint, placeholder};
+use leeward_core::failure::{Failure, refused};
+use leeward_kustomize::encoding;
+use leeward_adapters::s3::S3Credentials;
+use leeward_core::suggestion::{Flag, Hint, placeholder};
 
 const MIB: u64 = 1024 * 1024;
 

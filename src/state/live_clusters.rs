@@ -3,11 +3,11 @@
 
 use super::Workspace;
 use super::sites::{BackupCache, ConnectedCluster, LiveCluster, Observation};
-use crate::integrity::RestoreVersions;
-use crate::kubernetes::KubeOptions;
-use crate::model::cluster::{Cluster, ClusterId};
-use crate::model::observed::{BackupObject, ClusterState};
-use crate::model::version::VersionRules;
+use leeward_core::integrity::RestoreVersions;
+use leeward_adapters::kubernetes::KubeOptions;
+use leeward_core::model::cluster::{Cluster, ClusterId};
+use leeward_core::model::observed::{BackupObject, ClusterState};
+use leeward_core::model::version::VersionRules;
 
 /// What the caller knows about a live cluster from Git.
 #[derive(Clone, Copy)]

@@ -27,7 +27,7 @@ mod workspace;
 
 pub(crate) use deployment::Deployment;
 pub(crate) use live_clusters::Declared;
-pub use options::{BuildOptions, RepositoryOptions};
+pub(crate) use options::{BuildOptions, RepositoryOptions};
 pub(crate) use probe_cache::ProbeCache;
 pub(crate) use sites::Sites;
 pub(crate) use workspace::Workspace;

@@ -3,22 +3,22 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use crate::builder::{Builder, BuilderChoice};
-use crate::next_step::{FlagOrder, Invocation};
-use crate::suggestion::{Hint, SuggestedCommand};
+use leeward_adapters::builder::{Builder, BuilderChoice};
+use leeward_core::next_step::{FlagOrder, Invocation};
+use leeward_core::suggestion::{Hint, SuggestedCommand};
 
 /// The GitOps repository and the revision to read.
 #[derive(Debug, Clone)]
-pub struct RepositoryOptions {
+pub(crate) struct RepositoryOptions {
     /// The repository or a folder in it, as the user gave it.
-    pub path: PathBuf,
+    pub(crate) path: PathBuf,
     /// `None` selects the default branch.
-    pub base: Option<String>,
+    pub(crate) base: Option<String>,
 }
 
 impl RepositoryOptions {
     /// Points a suggested `leeward` or `git` command at this repository.
-    pub fn apply_to(&self, command: SuggestedCommand) -> SuggestedCommand {
+    pub(crate) fn apply_to(&self, command: SuggestedCommand) -> SuggestedCommand {
         command.in_repository(&self.path, self.base.as_deref())
     }
 
@@ -28,17 +28,17 @@ impl RepositoryOptions {
     }
 
     /// Points a hint at this repository, if it needs one.
-    pub fn apply_to_hint(&self, hint: Hint) -> Hint {
+    pub(crate) fn apply_to_hint(&self, hint: Hint) -> Hint {
         hint.in_repository(&self.path, self.base.as_deref())
     }
 }
 
 /// How kustomizations are built.
 #[derive(Debug, Clone, Copy)]
-pub struct BuildOptions {
-    pub choice: BuilderChoice,
+pub(crate) struct BuildOptions {
+    pub(crate) choice: BuilderChoice,
     /// The time limit for one run of the `kustomize` or `kubectl` program.
-    pub timeout: Duration,
+    pub(crate) timeout: Duration,
 }
 
 impl Default for BuildOptions {
@@ -55,7 +55,7 @@ impl BuildOptions {
         clippy::disallowed_methods,
         reason = "PATH is not a setting of leeward"
     )]
-    pub fn create_builder(self) -> Builder {
+    pub(crate) fn create_builder(self) -> Builder {
         Builder::new(self.choice, std::env::var_os("PATH").as_deref()).with_timeout(self.timeout)
     }
 }

@@ -11,14 +11,14 @@ use jiff::Timestamp;
 use secrecy::ExposeSecret as _;
 use sha2::{Digest as _, Sha256};
 
-use crate::failure::Failure;
-use crate::kubernetes::PortForwards;
-use crate::model::finding::Finding;
-use crate::model::probe::ProbeLog;
-use crate::redact::Resolved;
-use crate::s3::{AddressingStyle, StalledServers, StorageProbe, probe_via};
-use crate::threads::memo::Memo;
-use crate::threads::parallel;
+use leeward_core::failure::Failure;
+use leeward_adapters::kubernetes::PortForwards;
+use leeward_core::model::finding::Finding;
+use leeward_core::model::probe::ProbeLog;
+use leeward_core::redact::Resolved;
+use leeward_adapters::s3::{AddressingStyle, StalledServers, StorageProbe, probe_via};
+use leeward_adapters::threads::memo::Memo;
+use leeward_adapters::threads::parallel;
 
 type ProbeResult = Result<ProbeLog, Failure>;
 

@@ -5,18 +5,18 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
 use super::shared_repository::SharedRepository;
-use crate::discovery::remote::{
+use leeward_core::discovery::remote::{
     RemoteFiles, RemoteSource, fetch_recursively, list_remote_addresses,
 };
-use crate::errors::{borrow_result, to_failure};
-use crate::failure::{Failure, external, refused};
-use crate::git::FetchedCommit;
-use crate::kustomize::{FILE_BYTES, encoding};
-use crate::model::remote_address::{AllowedRemotes, GitBase, RemoteAddress, VENDOR_HINT};
-use crate::model::yaml;
-use crate::net::download;
-use crate::threads::memo::Memo;
-use crate::threads::parallel;
+use leeward_adapters::errors::{borrow_result, to_failure};
+use leeward_core::failure::{Failure, external, refused};
+use leeward_adapters::git::FetchedCommit;
+use leeward_kustomize::{FILE_BYTES, encoding};
+use leeward_core::model::remote_address::{AllowedRemotes, GitBase, RemoteAddress, VENDOR_HINT};
+use leeward_core::model::yaml;
+use leeward_adapters::net::download;
+use leeward_adapters::threads::memo::Memo;
+use leeward_adapters::threads::parallel;
 
 const BASE_ADVICE: &str = "check the address and your access to it";
 const FILE_ADVICE: &str = "check the address, which must need no login";

@@ -4,28 +4,28 @@
 //! revision, never from the work tree, `--head` or `--config`.
 
 use super::config::read_committed_config;
-use crate::forge::{ForgeKind, Project};
-use crate::git::Repository;
-use crate::model::config::Config;
+use leeward_adapters::forge::{ForgeKind, Project};
+use leeward_adapters::git::Repository;
+use leeward_core::model::config::Config;
 
 /// The defaults for flags that neither the command line nor a variable sets.
 #[derive(Debug, Clone, Default)]
-pub struct Settings {
+pub(crate) struct Settings {
     /// The configured type of forge, if it applies to the remote in use.
-    pub forge: Option<ForgeKind>,
+    pub(crate) forge: Option<ForgeKind>,
     /// The context of the clusters that have none of their own.
-    pub context: Option<String>,
+    pub(crate) context: Option<String>,
     /// Whether the file names any context.
-    pub has_contexts: bool,
-    pub reviewers: Vec<String>,
-    pub reads_secrets: bool,
+    pub(crate) has_contexts: bool,
+    pub(crate) reviewers: Vec<String>,
+    pub(crate) reads_secrets: bool,
 }
 
 impl Settings {
     /// Reads the settings at `base` for a run that uses `remote`. `None` selects the defaults.
     ///
     /// A base or a file that cannot be read sets nothing. The workflows that need them report why.
-    pub fn read(repository: &Repository, base: Option<&str>, remote: Option<&str>) -> Self {
+    pub(crate) fn read(repository: &Repository, base: Option<&str>, remote: Option<&str>) -> Self {
         let config = read_base_config(repository, base).unwrap_or_default();
         Self {
             forge: config

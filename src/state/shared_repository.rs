@@ -1,6 +1,6 @@
 //! A repository that several threads can read.
 
-use crate::git::{BlobCache, RemoteUrlCache, Repository};
+use leeward_adapters::git::{BlobCache, RemoteUrlCache, Repository};
 use std::path::{Path, PathBuf};
 use thread_local::ThreadLocal;
 

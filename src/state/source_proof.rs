@@ -1,18 +1,18 @@
-//! Reads the objects that show who deploys a cluster. [`crate::source_proof`] has the rules.
+//! Reads the objects that show who deploys a cluster. [`leeward_core::source_proof`] has the rules.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::sites::{Observations, access_for, cluster_lookup};
 use super::{Deployment, Sites};
-use crate::discovery::Inventory;
-use crate::kubernetes::{KubeClient, KubeOptions, ReadDetail, ReadRequest};
-use crate::kustomize::files::Files;
-use crate::model::cluster::ClusterId;
-use crate::model::config::Config;
-use crate::model::live::ReadResult;
-use crate::model::object::ObjectId;
-use crate::model::observed::ClusterState;
-use crate::source_proof::{FoundObjects, LiveView, Provenance, RepositoryFacts, Source};
+use leeward_core::discovery::Inventory;
+use leeward_adapters::kubernetes::{KubeClient, KubeOptions, ReadDetail, ReadRequest};
+use leeward_kustomize::files::Files;
+use leeward_core::model::cluster::ClusterId;
+use leeward_core::model::config::Config;
+use leeward_core::model::live::ReadResult;
+use leeward_core::model::object::ObjectId;
+use leeward_core::model::observed::ClusterState;
+use leeward_core::source_proof::{FoundObjects, LiveView, Provenance, RepositoryFacts, Source};
 
 pub(crate) type Provenances = BTreeMap<ClusterId, Provenance>;
 

@@ -3,19 +3,19 @@
 //! A cluster that is known keeps the errors of its own reads. This list has the folders, files and
 //! sites whose clusters are not known, so that no result passes by leaving them out.
 
-use crate::discovery::UnmanagedCluster;
-use crate::failure::Failure;
-use crate::kubernetes::KubeOptions;
-use crate::model::config::Config;
-use crate::model::finding::{Finding, Level, ids};
-use crate::model::selector::Selector;
-use crate::redact::redact_url_credentials;
+use leeward_core::discovery::UnmanagedCluster;
+use leeward_core::failure::Failure;
+use leeward_adapters::kubernetes::KubeOptions;
+use leeward_core::model::config::Config;
+use leeward_core::model::finding::{Finding, Level, ids};
+use leeward_core::model::selector::Selector;
+use leeward_core::redact::redact_url_credentials;
 
 #[derive(Clone)]
 pub(crate) struct UnreadSource {
     /// A path, a key under `clusters` in `leeward.yaml`, or a site.
-    pub name: String,
-    pub reason: UnreadReason,
+    pub(crate) name: String,
+    pub(crate) reason: UnreadReason,
 }
 
 #[derive(Clone)]

@@ -9,15 +9,15 @@ use super::shared_repository::SharedRepository;
 use super::sites::{ClusterSelector, ConnectedCluster};
 use super::unread::{UnreadReason, UnreadSource};
 use super::{BuildOptions, Deployment, ProbeCache, RepositoryOptions, Sites};
-use crate::builder::{Builder, BuilderChoice};
-use crate::errors::{borrow_result, clone_error, to_failure};
-use crate::git::{Base, Repository};
-use crate::kubernetes::{KubeOptions, PortForwards};
-use crate::model::cluster::ClusterId;
-use crate::model::config::Config;
-use crate::model::selector::Selector;
-use crate::model::version::Version;
-use crate::redact::secret_filter;
+use leeward_adapters::builder::{Builder, BuilderChoice};
+use leeward_adapters::errors::{borrow_result, clone_error, to_failure};
+use leeward_adapters::git::{Base, Repository};
+use leeward_adapters::kubernetes::{KubeOptions, PortForwards};
+use leeward_core::model::cluster::ClusterId;
+use leeward_core::model::config::Config;
+use leeward_core::model::selector::Selector;
+use leeward_core::model::version::Version;
+use leeward_core::redact::secret_filter;
 
 /// Opens nothing until it is needed, because some commands also work outside a repository.
 pub(crate) struct Workspace {

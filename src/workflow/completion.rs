@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::model::cluster::Cluster;
+use leeward_core::model::cluster::Cluster;
 use crate::state::Deployment;
 use crate::state::incidents::incident_id_of;
 

@@ -11,7 +11,7 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use leeward::model::yaml;
+use leeward_core::model::yaml;
 use serde_json::Value;
 use tempfile::TempDir;
 

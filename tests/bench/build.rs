@@ -24,7 +24,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-use leeward::kustomize::Restrictor;
+use leeward_kustomize::Restrictor;
 use tempfile::TempDir;
 use wait4::Wait4 as _;
 

@@ -1,6 +1,6 @@
 //! Tests the wiring of `leeward drill` on two sites whose clusters have the same name.
 
-use leeward::model::yaml;
+use leeward_core::model::yaml;
 use serde_json::{Value, json};
 
 use crate::support::drill::{CLUSTERS, create_namespace, play_controllers};

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use leeward::kustomize::{
+use leeward_kustomize::{
     BuildError, Cache, Files as _, Options, Patched, Restrictor, Version, build_as,
 };
 

@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use leeward::model::yaml;
-use leeward::render::yaml_edit::{KustomizationItem, PatchTarget, insert_item, remove_item};
+use leeward_core::model::yaml;
+use leeward_core::render::yaml_edit::{KustomizationItem, PatchTarget, insert_item, remove_item};
 use serde_json::{Value, json};
 use similar::{ChangeTag, TextDiff};
 

@@ -9,7 +9,7 @@ use std::path::Path;
 use std::sync::LazyLock;
 use std::time::{Duration, Instant};
 
-use leeward::kustomize::{Cache, Limits, Memory, Options, build};
+use leeward_kustomize::{Cache, Limits, Memory, Options, build};
 
 use crate::support::kustomize_input::load_tree;
 use crate::support::random::{Random, first_seed};

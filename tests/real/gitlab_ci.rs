@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use leeward::forge::ForgeKind;
+use leeward_adapters::forge::ForgeKind;
 
 use crate::helm_charts::{KUSTOMIZATION, add_chart, path_with};
 use crate::support::advance::world::World;

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use leeward::model::yaml::parse_documents;
+use leeward_core::model::yaml::parse_documents;
 use serde_json::json;
 
 use crate::support::exit_code::{EXTERNAL, FOUND, REFUSED};

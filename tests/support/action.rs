@@ -11,7 +11,7 @@ pub(crate) fn action_command(action: &str, inputs: &[(&str, &str)], mut bash: Co
         .join(action)
         .join("action.yml");
     let text = std::fs::read_to_string(path).unwrap();
-    let action = leeward::model::yaml::parse_documents(&text)
+    let action = leeward_core::model::yaml::parse_documents(&text)
         .unwrap()
         .remove(0);
 

@@ -1,6 +1,6 @@
 //! The results that `drill` stores, for the tests of `check`.
 
-use leeward::model::drill::NAME;
+use leeward_core::model::drill::NAME;
 use serde_json::{Value, json};
 
 use crate::support::stored_sites::{StoredSites, operator_pod};

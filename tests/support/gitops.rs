@@ -30,7 +30,7 @@ pub(crate) fn build_cluster(repo: &TestRepo) -> Value {
         .leeward(&["build", "clusters/prod-a/pxc"])
         .success()
         .stdout;
-    let objects = leeward::model::yaml::parse_documents(&manifests).unwrap();
+    let objects = leeward_core::model::yaml::parse_documents(&manifests).unwrap();
     objects
         .into_iter()
         .find(|object| object["kind"] == "PerconaXtraDBCluster")

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use flate2::read::GzDecoder;
-use leeward::kustomize::{Entry, Files, Memory, ReadError, Restrictor};
+use leeward_kustomize::{Entry, Files, Memory, ReadError, Restrictor};
 use serde::Deserialize;
 use sha2::{Digest as _, Sha256};
 

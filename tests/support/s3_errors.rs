@@ -3,7 +3,7 @@
 
 use std::fmt;
 
-use leeward::diagnose::{Evidence, Scanner, diagnose};
+use leeward_core::diagnose::{Evidence, Scanner, diagnose};
 
 /// The acceptable causes if a client reports that a request was refused, but not why.
 pub(crate) const UNKNOWN_REASON: &str = "CannotTell|RequestRefused|ServerError";

@@ -3,7 +3,7 @@
 
 use std::fmt::Debug;
 
-use leeward::preview::schema::SchemaNode;
+use leeward_core::preview::schema::SchemaNode;
 
 /// Returns the properties of a node itself, without its children, in a form that can be compared
 /// and printed.

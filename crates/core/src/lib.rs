@@ -16,20 +16,17 @@
 //!
 //! - [`model`] has the shared types.
 //! - [`backups`] predicts how long each Backup is retained.
-//! - `backup_review` decides what anybody's change of a cluster does to its backups.
+//! - [`backup_review`] decides what anybody's change of a cluster does to its backups.
 //! - [`integrity`] decides whether a backup can be restored, and up to which time.
 //! - [`readiness`] decides before an outage whether a restore and a failover would work.
 //! - [`setup`] prepares a repository: contexts, rights and the release that a pipeline installs.
-//! - `keys` decides which Secrets get a new S3 key, and how. [`publish`] is its released part.
-//! - `drill` decides the steps of a test restore.
-//! - `source_proof` decides who deploys a cluster, and `version_check` whether its versions fit.
-//! - `direct_script` turns a plan into `kubectl` commands.
-//! - `compat` has the methods that only the released Rust API needs.
-//! - `next_step` chooses the command that a report suggests.
+//! - [`keys`] decides which Secrets get a new S3 key, and how.
+//! - [`drill`] decides the steps of a test restore.
+//! - [`source_proof`] decides who deploys a cluster, and [`version_check`] whether its versions fit.
+//! - [`direct_script`] turns a plan into `kubectl` commands.
+//! - [`next_step`] chooses the command that a report suggests.
 //! - [`failure`] has the errors that the user can fix, and [`suggestion`] the hints for them.
 //! - [`report`] formats the results, and [`redact`] removes secrets from them.
-//!
-//! Items that are hidden from this documentation are not an interface, and can change in any release.
 
 /// Implements `as_str` for an enum, from the name that reports use for each variant.
 #[macro_export]
@@ -45,38 +42,27 @@ macro_rules! impl_as_str {
 }
 
 pub mod advance;
-#[doc(hidden)]
 pub mod backup_review;
 pub mod backups;
-mod compat;
 pub mod diagnose;
-#[doc(hidden)]
 pub mod direct_script;
 pub mod discovery;
-#[doc(hidden)]
 pub mod drill;
 pub mod failure;
 pub mod fleet;
 pub mod integrity;
-#[doc(hidden)]
 pub mod keys;
 pub mod lifecycle;
 pub mod model;
-#[doc(hidden)]
 pub mod next_step;
 pub mod plan;
 pub mod preview;
-pub mod publish;
 pub mod readiness;
 pub mod redact;
 pub mod render;
 pub mod report;
 pub mod setup;
-#[doc(hidden)]
 pub mod source_proof;
 pub mod suggestion;
 pub mod verify;
-#[doc(hidden)]
 pub mod version_check;
-
-pub use leeward_kustomize as kustomize;

@@ -72,7 +72,6 @@ impl BuildError {
     }
 
     /// Describes the file and line at which the YAML does not parse, if that is why the build stopped.
-    #[doc(hidden)]
     pub fn syntax_error(&self) -> Option<String> {
         let Self::Unsupported { file, field } = self else {
             return None;

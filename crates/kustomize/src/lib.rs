@@ -40,8 +40,6 @@
 //!
 //! Implement [`Files`] to read from a folder or a Git tree. Share one [`Cache`] between builds to
 //! parse each file once.
-//!
-//! Items that are hidden from this documentation are not an interface, and can change in any release.
 
 mod accumulate;
 mod affix;
@@ -115,7 +113,6 @@ pub use error::BuildError;
 pub use files::{Entry, Files, Memory, Patched, ReadError};
 pub use id::{Gvk, Id};
 pub use manifest::read_manifest;
-#[doc(hidden)]
 pub use manifest::write_manifest;
 pub use node::{List, Map, Node, Scalar, Style, Tag};
 pub use object::Object;

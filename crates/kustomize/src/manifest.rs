@@ -24,7 +24,6 @@ pub fn read_manifest(path: &str, bytes: &[u8]) -> Result<Vec<Value>, BuildError>
 /// # Errors
 ///
 /// Fails if the object has a key or a character that the builder does not support.
-#[doc(hidden)]
 pub fn write_manifest(object: &Value) -> Result<String, BuildError> {
     emit::emit_document(&json::to_node(object))
 }

@@ -30,7 +30,7 @@ spec:
               type: RuntimeDefault
           containers:
             - name: advance
-              image: "leeward:0.5.0"
+              image: "leeward:0.6.0"
               terminationMessagePolicy: FallbackToLogsOnError
               command: [/bin/sh, -ec]
               args:
@@ -146,7 +146,7 @@ spec:
               type: RuntimeDefault
           containers:
             - name: check
-              image: "leeward:0.5.0"
+              image: "leeward:0.6.0"
               terminationMessagePolicy: FallbackToLogsOnError
               command: [/bin/sh, -ec]
               args:

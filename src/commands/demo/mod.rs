@@ -13,7 +13,7 @@ use jiff::Timestamp;
 use super::CommandOutput;
 use crate::cli::{DemoArgs, Format};
 use crate::state::files::check_empty_folder;
-use crate::suggestion::{Subcommand, SuggestedCommand};
+use leeward_core::suggestion::{Subcommand, SuggestedCommand};
 
 /// Plays the demo. `program` is the leeward executable that it starts for each command.
 pub(super) fn run(

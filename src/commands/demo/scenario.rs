@@ -7,8 +7,8 @@ use anyhow::Context as _;
 use super::transcript::Transcript;
 use super::world::World;
 use crate::commands::SCREEN_END;
-use crate::suggestion::quoted;
-use crate::system::process::ExitReason;
+use leeward_core::suggestion::quoted;
+use leeward_adapters::system::process::ExitReason;
 
 const ADVANCE: &str = "leeward advance";
 

@@ -8,9 +8,9 @@ use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp};
 
 use super::shell::Shell;
-use crate::git::Repository;
+use leeward_adapters::git::Repository;
 use crate::stand_ins::{Forge, PROJECT, PullRequest, Server, Site, Storage, kubeconfig};
-use crate::system::atomic_file::{self, WriteMode};
+use leeward_adapters::system::atomic_file::{self, WriteMode};
 
 const CONFIG: &str = include_str!("../../../overlays/demo/leeward.yaml");
 const CLUSTER: &str = include_str!("../../../overlays/demo/cluster.yaml");

@@ -1,7 +1,7 @@
 //! Tests the formats of the pipeline files, and that values cannot inject variables or commands.
 
 use super::*;
-use crate::failure::{external, refused};
+use leeward_core::failure::{external, refused};
 
 #[test]
 fn formats_outputs_for_github_and_gitlab() {

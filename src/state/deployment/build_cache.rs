@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use crate::builder::{BuildOutput, Builder};
-use crate::discovery::Root;
-use crate::kustomize::restrict::Restrictor;
-use crate::model::path::RepoPath;
-use crate::threads::memo::Memo;
+use leeward_adapters::builder::{BuildOutput, Builder};
+use leeward_core::discovery::Root;
+use leeward_kustomize::restrict::Restrictor;
+use leeward_core::model::path::RepoPath;
+use leeward_adapters::threads::memo::Memo;
 
 /// The builds by their source and by the key of their owner's settings.
 pub(super) type BuildCache = Memo<(BuildKey, String), CachedBuild>;

@@ -8,13 +8,13 @@ use std::sync::Arc;
 use super::build_cache::{BuildKey, CachedBuild};
 use super::roots::{build_cluster_manifests, build_deployed_root};
 use super::{Deployment, read_clusters};
-use crate::builder::{BuildOutput, Builder};
-use crate::discovery::{BuildSettings, Controller, Root};
-use crate::errors::{borrow_result, with_hint};
-use crate::failure::{FailureKind, hint_of, kind_of};
-use crate::kustomize::restrict::Restrictor;
-use crate::model::cluster::Cluster;
-use crate::redact::secret_filter;
+use leeward_adapters::builder::{BuildOutput, Builder};
+use leeward_core::discovery::{BuildSettings, Controller, Root};
+use leeward_adapters::errors::{borrow_result, with_hint};
+use leeward_core::failure::{FailureKind, hint_of, kind_of};
+use leeward_kustomize::restrict::Restrictor;
+use leeward_core::model::cluster::Cluster;
+use leeward_core::redact::secret_filter;
 
 impl Deployment {
     /// Builds as much of a root as its clusters depend on.

@@ -3,14 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::BrokenRoot;
-use crate::failure::{Failure, refused, usage};
-use crate::model::cluster::{Cluster, ClusterId};
-use crate::model::config::Config;
-use crate::model::incident::Incident;
-use crate::model::name::closest_cluster_name;
-use crate::model::selector::Selector;
-use crate::model::target_entry::TargetEntry;
-use crate::suggestion::{ArgumentValue, Flag, Hint, placeholder};
+use leeward_core::failure::{Failure, refused, usage};
+use leeward_core::model::cluster::{Cluster, ClusterId};
+use leeward_core::model::config::Config;
+use leeward_core::model::incident::Incident;
+use leeward_core::model::name::closest_cluster_name;
+use leeward_core::model::selector::Selector;
+use leeward_core::model::target_entry::TargetEntry;
+use leeward_core::suggestion::{ArgumentValue, Flag, Hint, placeholder};
 
 /// The clusters, configuration and incidents at one revision.
 #[derive(Clone)]
@@ -114,7 +114,7 @@ impl ClusterSet {
 ///
 /// # Errors
 /// Refuses unless exactly one cluster matches, and lists the candidates.
-pub fn select_one_cluster<'a>(
+pub(crate) fn select_one_cluster<'a>(
     clusters: &'a [Cluster],
     name: Option<&str>,
 ) -> Result<&'a Cluster, Failure> {

@@ -7,12 +7,12 @@ use anyhow::Context as _;
 
 use super::cluster_set::ClusterSet;
 use super::{BrokenRoot, Deployment, RootResults, cached};
-use crate::discovery::Root;
-use crate::model::cluster::Cluster;
-use crate::model::placement::assign_sites;
-use crate::redact::secret_filter;
+use leeward_core::discovery::Root;
+use leeward_core::model::cluster::Cluster;
+use leeward_core::model::placement::assign_sites;
+use leeward_core::redact::secret_filter;
 use crate::state::unread::UnreadSource;
-use crate::threads::parallel;
+use leeward_adapters::threads::parallel;
 
 impl Deployment {
     /// Returns the checked-out branch, if it is at another commit and declares a cluster. It only

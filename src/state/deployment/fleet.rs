@@ -4,13 +4,13 @@
 use std::sync::Arc;
 
 use super::{BrokenRoot, BuiltFleet, Deployment, RootResults, cached};
-use crate::discovery::{Inventory, Root};
-use crate::fleet::Fleet;
-use crate::model::cluster::Cluster;
-use crate::model::config::Config;
-use crate::redact::secret_filter;
+use leeward_core::discovery::{Inventory, Root};
+use leeward_core::fleet::Fleet;
+use leeward_core::model::cluster::Cluster;
+use leeward_core::model::config::Config;
+use leeward_core::redact::secret_filter;
 use crate::state::unread::UnreadSource;
-use crate::threads::parallel;
+use leeward_adapters::threads::parallel;
 
 /// The clusters of a commit, and the sources whose clusters it lacks.
 pub(crate) struct SurveyedFleet {

@@ -1,4 +1,4 @@
-//! Finds the [former ids](crate::model::former_ids) of a commit's clusters, and applies them to
+//! Finds the [former ids](leeward_core::model::former_ids) of a commit's clusters, and applies them to
 //! incident records, settings and flags.
 //!
 //! A root that does not build has no former ids. The workflows report its error.
@@ -8,14 +8,14 @@ use std::sync::Arc;
 use super::builds::{apply_flux_changes, without_restrictor};
 use super::read_clusters::parse_clusters;
 use super::{Deployment, cached};
-use crate::discovery::{FormerRoot, IncidentFile, Root};
-use crate::model::cluster::{Cluster, ClusterId};
-use crate::model::config::Config;
-use crate::model::former_ids::FormerIds;
-use crate::model::incident::{FoundIncident, Incident};
-use crate::model::path::RepoPath;
-use crate::model::selector::Selector;
-use crate::threads::parallel;
+use leeward_core::discovery::{FormerRoot, IncidentFile, Root};
+use leeward_core::model::cluster::{Cluster, ClusterId};
+use leeward_core::model::config::Config;
+use leeward_core::model::former_ids::FormerIds;
+use leeward_core::model::incident::{FoundIncident, Incident};
+use leeward_core::model::path::RepoPath;
+use leeward_core::model::selector::Selector;
+use leeward_adapters::threads::parallel;
 
 impl Deployment {
     /// Lets the names in `config` match the former ids of the clusters too.

@@ -1,10 +1,10 @@
 //! Chooses the rules of the operator version that runs a cluster.
 
 use super::Deployment;
-use crate::failure::Failure;
-use crate::model::cluster::Cluster;
-use crate::model::config::Config;
-use crate::model::version::{Version, VersionRules};
+use leeward_core::failure::Failure;
+use leeward_core::model::cluster::Cluster;
+use leeward_core::model::config::Config;
+use leeward_core::model::version::{Version, VersionRules};
 
 impl Deployment {
     /// Like [`resolve_operator_rules`], but the operator that this commit deploys takes precedence over
@@ -25,7 +25,7 @@ impl Deployment {
 /// The operator version is `requested`, or else comes from `leeward.yaml`. The resource's version
 /// is its `crVersion`. If neither version is known, it is read from an `apiVersion` such as
 /// `v1-11-0`.
-pub fn resolve_operator_rules(
+pub(crate) fn resolve_operator_rules(
     requested: Option<Version>,
     config: &Config,
     cluster: &Cluster,

@@ -2,17 +2,17 @@
 
 use anyhow::Context as _;
 
-use crate::builder::{BuildOutput, BuiltObject};
-use crate::discovery::{Inventory, Root};
-use crate::failure::{Failure, refused};
-use crate::model::cluster::Cluster;
-use crate::model::helm::Release;
-use crate::model::object::Object;
-use crate::model::substitution::find_variable;
-use crate::redact::secret_filter;
+use leeward_adapters::builder::{BuildOutput, BuiltObject};
+use leeward_core::discovery::{Inventory, Root};
+use leeward_core::failure::{Failure, refused};
+use leeward_core::model::cluster::Cluster;
+use leeward_core::model::helm::Release;
+use leeward_core::model::object::Object;
+use leeward_core::model::substitution::find_variable;
+use leeward_core::redact::secret_filter;
 
 /// Reads the clusters of a build, as the controller applies it.
-pub fn read_clusters(root: &Root, built: &BuildOutput) -> anyhow::Result<Vec<Cluster>> {
+pub(crate) fn read_clusters(root: &Root, built: &BuildOutput) -> anyhow::Result<Vec<Cluster>> {
     let clusters = parse_clusters(root, built)?;
     for cluster in &clusters {
         if root.owner.is_none() {

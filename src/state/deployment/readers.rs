@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
-use crate::discovery::kustomization::{KUSTOMIZATION_FILE_NAMES, Kustomization};
-use crate::discovery::{PathKind, resolve};
-use crate::kustomize::files::{Entry, Files};
-use crate::model::path::RepoPath;
+use leeward_core::discovery::kustomization::{KUSTOMIZATION_FILE_NAMES, Kustomization};
+use leeward_core::discovery::{PathKind, resolve};
+use leeward_kustomize::files::{Entry, Files};
+use leeward_core::model::path::RepoPath;
 
 /// The reverse dependencies of every path that a kustomization refers to.
 #[derive(Debug, Default)]

@@ -6,23 +6,23 @@
 use memchr::memmem;
 
 use super::read_clusters;
-use crate::builder::{BuildOutput, Builder, Extent};
-use crate::discovery::kustomization::KUSTOMIZATION_FILE_NAMES;
-use crate::discovery::{self, BuildSettings, Root};
-use crate::errors::clone_error;
-use crate::failure::{Failure, hint_of, kind_of};
-use crate::kustomize::files::{Entry, Files};
-use crate::kustomize::restrict::Restrictor;
-use crate::model::cluster::Cluster;
-use crate::model::path::RepoPath;
-use crate::redact;
-use crate::render::overlay::render_new_kustomization;
+use leeward_adapters::builder::{BuildOutput, Builder, Extent};
+use leeward_core::discovery::kustomization::KUSTOMIZATION_FILE_NAMES;
+use leeward_core::discovery::{self, BuildSettings, Root};
+use leeward_adapters::errors::clone_error;
+use leeward_core::failure::{Failure, hint_of, kind_of};
+use leeward_kustomize::files::{Entry, Files};
+use leeward_kustomize::restrict::Restrictor;
+use leeward_core::model::cluster::Cluster;
+use leeward_core::model::path::RepoPath;
+use leeward_core::redact;
+use leeward_core::render::overlay::render_new_kustomization;
 use crate::state::changes::{FileChanges, with_changes};
 
 /// A root that cannot be read.
 pub(crate) struct BrokenRoot {
-    pub root: Root,
-    pub error: anyhow::Error,
+    pub(crate) root: Root,
+    pub(crate) error: anyhow::Error,
 }
 
 impl Clone for BrokenRoot {
@@ -146,7 +146,7 @@ fn contains_word(text: &[u8], word: &str) -> bool {
 ///
 /// # Errors
 /// As [`Builder::build`].
-pub fn build_manifests(
+pub(crate) fn build_manifests(
     files: &dyn Files,
     root: &Root,
     manifests: &[RepoPath],

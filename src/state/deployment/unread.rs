@@ -3,26 +3,26 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{BrokenRoot, Deployment, uses_helm_charts};
-use crate::builder::{Builder, Extent};
-use crate::discovery::{Inventory, UnreadableFile};
-use crate::errors::to_failure;
-use crate::failure::{Failure, refused};
-use crate::kustomize::files::{Entry, Files};
-use crate::kustomize::restrict::Restrictor;
-use crate::model::cluster::ClusterId;
-use crate::model::config::Config;
-use crate::model::name::closest_cluster_name;
-use crate::model::path::RepoPath;
-use crate::model::selector::Selector;
+use leeward_adapters::builder::{Builder, Extent};
+use leeward_core::discovery::{Inventory, UnreadableFile};
+use leeward_adapters::errors::to_failure;
+use leeward_core::failure::{Failure, refused};
+use leeward_kustomize::files::{Entry, Files};
+use leeward_kustomize::restrict::Restrictor;
+use leeward_core::model::cluster::ClusterId;
+use leeward_core::model::config::Config;
+use leeward_core::model::name::closest_cluster_name;
+use leeward_core::model::path::RepoPath;
+use leeward_core::model::selector::Selector;
 use crate::state::unread::{UnreadReason, UnreadSource};
 
 /// The results of discovering and building the roots of a revision.
 pub(crate) struct RootResults<'a> {
-    pub config: &'a Config,
-    pub inventory: &'a Inventory,
-    pub broken_roots: &'a [BrokenRoot],
+    pub(crate) config: &'a Config,
+    pub(crate) inventory: &'a Inventory,
+    pub(crate) broken_roots: &'a [BrokenRoot],
     /// `None` if only some roots were built.
-    pub clusters: Option<Vec<&'a ClusterId>>,
+    pub(crate) clusters: Option<Vec<&'a ClusterId>>,
 }
 
 impl Deployment {

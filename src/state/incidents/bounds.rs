@@ -8,13 +8,13 @@ use jiff::Timestamp;
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 
-use crate::git::{ChangeStatus, Commit, Repository, Tree};
-use crate::kustomize::files::{Entry, Files as _};
-use crate::model::incident::{Action, Incident};
-use crate::model::path::RepoPath;
-use crate::model::yaml;
-use crate::render::json_patch::backup_operations;
-use crate::render::patch::NO_OP_PATH;
+use leeward_adapters::git::{ChangeStatus, Commit, Repository, Tree};
+use leeward_kustomize::files::{Entry, Files as _};
+use leeward_core::model::incident::{Action, Incident};
+use leeward_core::model::path::RepoPath;
+use leeward_core::model::yaml;
+use leeward_core::render::json_patch::backup_operations;
+use leeward_core::render::patch::NO_OP_PATH;
 
 /// The files that define the effect of an overlay.
 const CONTENT_FILES: [&str; 2] = ["incident.yaml", "backup-patch.yaml"];
@@ -28,17 +28,17 @@ const PITR_ENABLED: &str = "/spec/backup/pitr/enabled";
 /// Tells which backups were taken with the current version of an overlay. A test backup has to
 /// carry `change_digest` as a label. Any other backup has to be newer than `merged_at`.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct BackupBounds {
+pub(crate) struct BackupBounds {
     /// The commit time at which the current storages reached the base, but not before the incident
     /// was opened. A time in the future is not clamped to now, because it would then differ from
     /// run to run.
-    pub merged_at: Option<Timestamp>,
+    pub(crate) merged_at: Option<Timestamp>,
     /// A digest of the overlay's settings that decide where backups go.
-    pub change_digest: String,
+    pub(crate) change_digest: String,
 }
 
 /// Returns the bounds for the merged overlay in `folder`.
-pub fn find_backup_bounds(
+pub(crate) fn find_backup_bounds(
     repository: &Repository,
     base: &Commit,
     folder: &RepoPath,

@@ -14,13 +14,13 @@ use jiff::Timestamp;
 use super::closed::read_removed_ids;
 use super::files::{is_in_overlay_of, read_stage};
 use super::is_overlay_folder;
-use crate::git::{Base, ChangeStatus, Commit, Repository, Tree};
-use crate::kustomize::files::{Entry, Files as _};
-use crate::model::cluster::ClusterId;
-use crate::model::finding::{Finding, ids};
-use crate::model::incident::{Incident, Stage};
-use crate::model::name::IncidentId;
-use crate::model::path::RepoPath;
+use leeward_adapters::git::{Base, ChangeStatus, Commit, Repository, Tree};
+use leeward_kustomize::files::{Entry, Files as _};
+use leeward_core::model::cluster::ClusterId;
+use leeward_core::model::finding::{Finding, ids};
+use leeward_core::model::incident::{Incident, Stage};
+use leeward_core::model::name::IncidentId;
+use leeward_core::model::path::RepoPath;
 
 /// Returns the name of the branch that proposes a stage of an incident.
 pub(crate) fn branch_name(incident_id: &str, stage: Stage) -> String {
@@ -45,20 +45,20 @@ pub(crate) fn parse_branch_name(branch: &str) -> Option<(IncidentId, Stage)> {
 #[derive(Debug, Default)]
 pub(crate) struct IncidentBranches {
     /// The incidents on unmerged branches, as (branch name, incident).
-    pub open: Vec<(String, Incident)>,
+    pub(crate) open: Vec<(String, Incident)>,
     /// The incident id and the cluster of each of `open`, as its file has them.
-    pub stored_ids: BTreeSet<(String, ClusterId)>,
+    pub(crate) stored_ids: BTreeSet<(String, ClusterId)>,
     /// The newest commit of each unmerged branch.
-    pub open_tips: BTreeMap<String, Commit>,
+    pub(crate) open_tips: BTreeMap<String, Commit>,
     /// The newest commit of each merged or squashed branch.
-    pub merged_tips: BTreeMap<String, Commit>,
+    pub(crate) merged_tips: BTreeMap<String, Commit>,
     /// The incident ids of all branches. A new incident must not reuse one, because it would get
     /// the schedule names of existing backups (docs/internals/operator.md, section 5).
-    pub used_ids: BTreeSet<String>,
+    pub(crate) used_ids: BTreeSet<String>,
     /// A warning for each unreadable branch.
-    pub findings: Vec<Finding>,
+    pub(crate) findings: Vec<Finding>,
     /// Caches the result of [`read_removed_ids`], because a rehearsal names many incidents.
-    pub removed_ids: OnceLock<BTreeSet<String>>,
+    pub(crate) removed_ids: OnceLock<BTreeSet<String>>,
 }
 
 impl IncidentBranches {

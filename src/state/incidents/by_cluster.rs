@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::model::cluster::ClusterId;
-use crate::model::incident::{Incident, IncidentCluster};
+use leeward_core::model::cluster::ClusterId;
+use leeward_core::model::incident::{Incident, IncidentCluster};
 
 #[derive(Default)]
 pub(crate) struct IncidentsByCluster {

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use jiff::{SignedDuration, Timestamp};
 
 use super::files::INCIDENT_FILE;
-use crate::git::{Base, DeletedFile, Repository};
-use crate::model::incident::Incident;
+use leeward_adapters::git::{Base, DeletedFile, Repository};
+use leeward_core::model::incident::Incident;
 use crate::state::Deployment;
 
 /// How far back the history is searched for removed incidents.

@@ -4,14 +4,14 @@
 //! An overlay is the folder `<root>/recovery/<incident id>/` with the patch for one cluster. It
 //! takes effect only if the kustomization of `<root>`, the deployed folder, refers to it.
 
-use crate::discovery::{self, IncidentFile, kustomization};
-use crate::failure::refused;
-use crate::git::Tree;
-use crate::kustomize::files::{Entry, Files as _};
-use crate::model::incident::{FoundIncident, Incident, Stage};
-use crate::model::path::RepoPath;
-use crate::render::values_edit::EDIT_FILE;
-use crate::suggestion::SuggestedCommand;
+use leeward_core::discovery::{self, IncidentFile, kustomization};
+use leeward_core::failure::refused;
+use leeward_adapters::git::Tree;
+use leeward_kustomize::files::{Entry, Files as _};
+use leeward_core::model::incident::{FoundIncident, Incident, Stage};
+use leeward_core::model::path::RepoPath;
+use leeward_core::render::values_edit::EDIT_FILE;
+use leeward_core::suggestion::SuggestedCommand;
 
 pub(super) const INCIDENT_FILE: &str = "incident.yaml";
 
@@ -130,7 +130,7 @@ pub(super) fn find_missing_include(
 
 /// Returns whether an incident's file is in leeward's folder: `<root>/recovery/<id>/` or one level
 /// below.
-pub fn is_overlay_folder(folder: &RepoPath, incident: &Incident) -> bool {
+pub(crate) fn is_overlay_folder(folder: &RepoPath, incident: &Incident) -> bool {
     let Ok(root) = RepoPath::parse(&incident.cluster.root) else {
         return false;
     };

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::files::select_overlays;
 use super::{Incidents, read_unmerged_records};
-use crate::lifecycle::BufferLinks;
+use leeward_core::lifecycle::BufferLinks;
 
 impl Incidents<'_> {
     /// Returns the ids of the merged or proposed incidents that are linked to the incident `id`.

@@ -7,9 +7,9 @@ use jiff::Timestamp;
 use super::record::{IncidentRecord, RecordKey};
 use super::search::IncidentSearch;
 use super::{Incidents, IncidentsByCluster};
-use crate::model::finding::Finding;
-use crate::model::incident::Action;
-use crate::report::IncidentGitState;
+use leeward_core::model::finding::Finding;
+use leeward_core::model::incident::Action;
+use leeward_core::report::IncidentGitState;
 
 pub(crate) struct IncidentList {
     /// One record for each cluster of each incident, oldest first.

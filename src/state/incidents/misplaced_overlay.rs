@@ -1,12 +1,12 @@
 //! The warning about an overlay (an incident's patch and `incident.yaml`) that is not in the folder
 //! that it was written for. Typically, its root (the deployed folder) was copied or renamed.
 
-use crate::discovery::IncidentFile;
-use crate::model::finding::{Finding, ids};
-use crate::model::incident::Incident;
+use leeward_core::discovery::IncidentFile;
+use leeward_core::model::finding::{Finding, ids};
+use leeward_core::model::incident::Incident;
 
 /// Says that leeward ignores the incident, and what happens if kustomize still applies its overlay.
-pub fn describe_misplaced(file: &IncidentFile, incident: &Incident) -> Finding {
+pub(crate) fn describe_misplaced(file: &IncidentFile, incident: &Incident) -> Finding {
     let IncidentFile { path, root, .. } = file;
     let original = incident.cluster.id().root;
     if original == *root {

@@ -27,20 +27,20 @@ mod search;
 mod stages;
 
 use super::Deployment;
-use crate::discovery::IncidentFile;
-use crate::git::{Base, Repository};
-use crate::model::incident::{FoundIncident, Incident};
+use leeward_core::discovery::IncidentFile;
+use leeward_adapters::git::{Base, Repository};
+use leeward_core::model::incident::{FoundIncident, Incident};
 
 pub(crate) use bounds::overlay_digest;
-pub use bounds::{BackupBounds, find_backup_bounds};
+pub(crate) use bounds::{BackupBounds, find_backup_bounds};
 pub(crate) use branches::IncidentBranches;
 pub(crate) use branches::{branch_name, incident_id_of, parse_branch_name};
 pub(crate) use by_cluster::IncidentsByCluster;
 pub(crate) use closed::{REMOVAL_SEARCH_PERIOD, read_closed_incidents, read_removed_ids};
-pub use files::is_overlay_folder;
+pub(crate) use files::is_overlay_folder;
 pub(crate) use files::{file_history_command, read_overlays};
 pub(crate) use list::IncidentList;
-pub use misplaced_overlay::describe_misplaced;
+pub(crate) use misplaced_overlay::describe_misplaced;
 pub(crate) use overlays::read_unmerged_records;
 pub(crate) use proposal::{ClusterScope, Proposal, Proposals};
 pub(crate) use query::ProposalQuery;

@@ -4,8 +4,8 @@
 use std::cell::{OnceCell, RefCell};
 use std::collections::BTreeMap;
 
-use crate::git::{Commit, Repository};
-use crate::model::path::RepoPath;
+use leeward_adapters::git::{Commit, Repository};
+use leeward_core::model::path::RepoPath;
 
 pub(super) struct OpenBranch<'a> {
     repository: &'a Repository,

@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::files::read_overlays;
 use super::{IncidentBranches, branch_name};
-use crate::git::Commit;
-use crate::model::incident::{FoundIncident, Incident, IncidentCluster, Stage};
+use leeward_adapters::git::Commit;
+use leeward_core::model::incident::{FoundIncident, Incident, IncidentCluster, Stage};
 use crate::state::Deployment;
 
 /// Overlays by the full name of their cluster.

@@ -15,17 +15,17 @@ use super::overlays::IncidentOverlays;
 use super::{
     BackupBounds, IncidentBranches, Incidents, ProposalQuery, branch_name, find_backup_bounds,
 };
-use crate::discovery::IncidentFile;
-use crate::failure::{Failure, refused, usage};
-use crate::git::{Base, ChangeStatus, Commit, Repository, Tree};
-use crate::kustomize::files::{Entry, Files as _};
-use crate::lifecycle::{BufferLinks, first_in_chain};
-use crate::model::incident::{FoundIncident, Incident, IncidentCluster, Stage};
-use crate::model::name::IncidentId;
-use crate::plan::repair_command;
+use leeward_core::discovery::IncidentFile;
+use leeward_core::failure::{Failure, refused, usage};
+use leeward_adapters::git::{Base, ChangeStatus, Commit, Repository, Tree};
+use leeward_kustomize::files::{Entry, Files as _};
+use leeward_core::lifecycle::{BufferLinks, first_in_chain};
+use leeward_core::model::incident::{FoundIncident, Incident, IncidentCluster, Stage};
+use leeward_core::model::name::IncidentId;
+use leeward_core::plan::repair_command;
 use crate::state::Deployment;
-use crate::suggestion::{Flag, Subcommand, SuggestedCommand};
-use crate::verify::{ContainsChange, MergedState, ProposalMerge};
+use leeward_core::suggestion::{Flag, Subcommand, SuggestedCommand};
+use leeward_core::verify::{ContainsChange, MergedState, ProposalMerge};
 
 pub(crate) struct Proposal {
     pub(crate) base: Base,

@@ -4,14 +4,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::IncidentBranches;
-use crate::failure::{Failure, refused};
-use crate::git::{Base, Repository};
-use crate::lifecycle::BufferLinks;
-use crate::model::config::Config;
-use crate::model::incident::{FoundIncident, IncidentCluster, Stage};
-use crate::model::name::{closest_cluster_name, closest_name};
+use leeward_core::failure::{Failure, refused};
+use leeward_adapters::git::{Base, Repository};
+use leeward_core::lifecycle::BufferLinks;
+use leeward_core::model::config::Config;
+use leeward_core::model::incident::{FoundIncident, IncidentCluster, Stage};
+use leeward_core::model::name::{closest_cluster_name, closest_name};
 use crate::state::RepositoryOptions;
-use crate::suggestion::{ArgumentValue, Arguments, Flag, Hint, Subcommand, SuggestedCommand};
+use leeward_core::suggestion::{ArgumentValue, Arguments, Flag, Hint, Subcommand, SuggestedCommand};
 
 /// The flags that select a proposal, which is one stage of one incident for one cluster.
 #[derive(Debug, Clone)]

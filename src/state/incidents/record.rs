@@ -5,11 +5,11 @@ use jiff::{SignedDuration, Timestamp};
 
 use super::branch_name;
 use super::files::INCIDENT_FILE;
-use crate::git::Commit;
-use crate::model::incident::{Incident, Stage};
-use crate::model::path::RepoPath;
-use crate::report::IncidentGitState;
-use crate::verify::RemovedIncident;
+use leeward_adapters::git::Commit;
+use leeward_core::model::incident::{Incident, Stage};
+use leeward_core::model::path::RepoPath;
+use leeward_core::report::IncidentGitState;
+use leeward_core::verify::RemovedIncident;
 
 pub(crate) struct IncidentRecord {
     pub(crate) id: String,

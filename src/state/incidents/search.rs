@@ -15,13 +15,13 @@ use super::history::{OverlayHistory, StageRevert, describe_commit};
 use super::open_branch::OpenBranch;
 use super::record::{IncidentRecord, ProposedBranch, RecordKey};
 use super::{Incidents, describe_misplaced, is_overlay_folder};
-use crate::discovery::{self, IncidentFile};
-use crate::git::{Base, ChangeStatus, Repository};
-use crate::lifecycle::has_resume_stage;
-use crate::model::finding::Finding;
-use crate::model::incident::{FoundIncident, Incident, Stage};
-use crate::model::path::RepoPath;
-use crate::report::{IncidentGitState, format_duration};
+use leeward_core::discovery::{self, IncidentFile};
+use leeward_adapters::git::{Base, ChangeStatus, Repository};
+use leeward_core::lifecycle::has_resume_stage;
+use leeward_core::model::finding::Finding;
+use leeward_core::model::incident::{FoundIncident, Incident, Stage};
+use leeward_core::model::path::RepoPath;
+use leeward_core::report::{IncidentGitState, format_duration};
 use crate::state::Deployment;
 
 /// A branch without a new commit for this long counts as abandoned.

@@ -5,8 +5,8 @@ use anyhow::Context as _;
 
 use super::files::is_in_overlay_of;
 use super::{Incidents, branch_name};
-use crate::lifecycle;
-use crate::model::incident::{Incident, Stage};
+use leeward_core::lifecycle;
+use leeward_core::model::incident::{Incident, Stage};
 
 pub(crate) struct IncidentStages {
     /// The stages that have an unmerged branch, in chronological order.

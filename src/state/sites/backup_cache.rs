@@ -4,12 +4,12 @@ use anyhow::Context as _;
 
 use super::LiveCluster;
 use super::cluster_lookup::{cluster_request, not_found_error};
-use crate::failure::external;
-use crate::kubernetes::{KubeClient, KubeOptions, ListRequest};
-use crate::model::live::{ReadResult, RequestError};
-use crate::model::object::{BACKUP_KIND, PXC_GROUP};
-use crate::model::observed::{ClusterState, NamespaceBackups};
-use crate::threads::memo::Memo;
+use leeward_core::failure::external;
+use leeward_adapters::kubernetes::{KubeClient, KubeOptions, ListRequest};
+use leeward_core::model::live::{ReadResult, RequestError};
+use leeward_core::model::object::{BACKUP_KIND, PXC_GROUP};
+use leeward_core::model::observed::{ClusterState, NamespaceBackups};
+use leeward_adapters::threads::memo::Memo;
 
 /// The Backups by context and namespace.
 #[derive(Default)]

@@ -5,14 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use anyhow::Context as _;
 use serde_json::Value;
 
-use crate::failure::{Failure, external, refused};
-use crate::kubernetes::{KubeClient, ListRequest, ReadDetail, ReadRequest};
-use crate::model::drill::source_of;
-use crate::model::live::{ReadResult, RequestError};
-use crate::model::object::{BACKUP_KIND, ObjectId, PXC_GROUP, PXC_KIND};
-use crate::model::observed::{BackupObject, ClusterState, Meta};
-use crate::model::selector::Selector;
-use crate::suggestion::{Flag, Hint, placeholder};
+use leeward_core::failure::{Failure, external, refused};
+use leeward_adapters::kubernetes::{KubeClient, ListRequest, ReadDetail, ReadRequest};
+use leeward_core::model::drill::source_of;
+use leeward_core::model::live::{ReadResult, RequestError};
+use leeward_core::model::object::{BACKUP_KIND, ObjectId, PXC_GROUP, PXC_KIND};
+use leeward_core::model::observed::{BackupObject, ClusterState, Meta};
+use leeward_core::model::selector::Selector;
+use leeward_core::suggestion::{Flag, Hint, placeholder};
 
 #[derive(Clone)]
 pub(crate) struct NamespacedName {

@@ -3,7 +3,7 @@
 use std::ops::{Deref, DerefMut};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use crate::kubernetes::{KubeClient, KubeOptions, PortForwards};
+use leeward_adapters::kubernetes::{KubeClient, KubeOptions, PortForwards};
 
 /// The most clients that are kept for reuse. An idle client keeps its sockets, which count against
 /// the limit of open files.

@@ -3,16 +3,16 @@
 //! [`Fleet`] has the rules. This module reads the objects that they need.
 
 use super::cluster_request;
-use crate::failure::Failure;
-use crate::fleet::{Fleet, IdentityMismatch, ServerFacts};
-use crate::kubernetes::{KubeClient, KubeOptions, ReadDetail, ReadRequest};
-use crate::model::cluster::ClusterId;
-use crate::model::config::Config;
-use crate::model::observed::ClusterState;
+use leeward_core::failure::Failure;
+use leeward_core::fleet::{Fleet, IdentityMismatch, ServerFacts};
+use leeward_adapters::kubernetes::{KubeClient, KubeOptions, ReadDetail, ReadRequest};
+use leeward_core::model::cluster::ClusterId;
+use leeward_core::model::config::Config;
+use leeward_core::model::observed::ClusterState;
 
 /// Returns the access to a cluster's API server: its own context in `leeward.yaml`, else the one
 /// that the flags select, else the default in `leeward.yaml`.
-pub fn access_for(config: &Config, id: &ClusterId, flags: &KubeOptions) -> KubeOptions {
+pub(crate) fn access_for(config: &Config, id: &ClusterId, flags: &KubeOptions) -> KubeOptions {
     let context = config
         .resolve_context(id, flags.context.as_deref())
         .map(str::to_owned);
@@ -26,7 +26,7 @@ pub fn access_for(config: &Config, id: &ClusterId, flags: &KubeOptions) -> KubeO
 ///
 /// # Errors
 /// Refuses a `--context` that contradicts `leeward.yaml`.
-pub fn access_for_single(
+pub(crate) fn access_for_single(
     fleet: &Fleet,
     id: &ClusterId,
     flags: &KubeOptions,
@@ -41,7 +41,7 @@ pub fn access_for_single(
 
 /// Checks that `live`, which was read through `client`, is the cluster `id` and not one with the
 /// same name.
-pub fn check_identity(
+pub(crate) fn check_identity(
     fleet: &Fleet,
     id: &ClusterId,
     client: &KubeClient,
@@ -70,7 +70,7 @@ pub fn check_identity(
 
 /// Reads a cluster object. Returns `None` if it is absent or unreadable, which the caller's own
 /// reads then report.
-pub fn find_live(client: &KubeClient, namespace: &str, name: &str) -> Option<ClusterState> {
+pub(crate) fn find_live(client: &KubeClient, namespace: &str, name: &str) -> Option<ClusterState> {
     let wanted = cluster_request(namespace, name);
     let (_, reading) = client.read(&[wanted]).pop_first()?;
     reading.found().map(ClusterState::from_value)

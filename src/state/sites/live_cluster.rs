@@ -4,15 +4,15 @@
 use serde_json::Value;
 
 use super::Observation;
-use crate::failure::{Failure, FailureKind};
-use crate::integrity::{RestoreVersions, Unchecked};
-use crate::kubernetes::{KubeClient, KubeOptions, ListRequest, ListResult};
-use crate::model::backup::BackupSpec;
-use crate::model::cluster::{Cluster, ClusterId};
-use crate::model::live::ErrorReason;
-use crate::model::object::{PXC_GROUP, RESTORE_KIND};
-use crate::model::observed::{BackupObject, ClusterState};
-use crate::model::version::remove_ignored_token;
+use leeward_core::failure::{Failure, FailureKind};
+use leeward_core::integrity::{RestoreVersions, Unchecked};
+use leeward_adapters::kubernetes::{KubeClient, KubeOptions, ListRequest, ListResult};
+use leeward_core::model::backup::BackupSpec;
+use leeward_core::model::cluster::{Cluster, ClusterId};
+use leeward_core::model::live::ErrorReason;
+use leeward_core::model::object::{PXC_GROUP, RESTORE_KIND};
+use leeward_core::model::observed::{BackupObject, ClusterState};
+use leeward_core::model::version::remove_ignored_token;
 
 /// A live cluster, which the `Workspace` creates. A part that was not read is empty, and `unchecked` has the reason.
 #[derive(Clone)]

@@ -19,7 +19,7 @@ pub(crate) use all_clusters::{AllClusters, ListedCluster, SiteListing, UnlistedS
 pub(crate) use backup_cache::BackupCache;
 pub(crate) use cluster_lookup::cluster_request;
 pub(crate) use connections::{Connection, Sites};
-pub use identity::{access_for, access_for_single, check_identity, find_live};
+pub(crate) use identity::{access_for, access_for_single, check_identity, find_live};
 pub(crate) use live_cluster::{ClusterStorages, LiveCluster};
-pub use observe::{Observation, Observations, Unobserved};
+pub(crate) use observe::{Observation, Observations, Unobserved};
 pub(crate) use selector::{ClusterSelector, ConnectedCluster};

@@ -5,26 +5,26 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::cluster_lookup::read_with_backups;
 use super::{Connection, access_for, check_identity, cluster_request};
-use crate::failure::{Failure, external, hint_of, refused};
-use crate::fleet::{Fleet, context_hint};
-use crate::kubernetes::{KubeOptions, ReadRequest};
-use crate::model::cluster::{Cluster, ClusterId, NAMESPACE_HINT};
-use crate::model::config::Config;
-use crate::model::live::{ErrorReason, ReadResult, RequestError};
-use crate::model::observed::{BackupObject, ClusterState, NamespaceBackups, UnprotectedRecords};
-use crate::model::placement::Placement;
-use crate::model::server_id::SiteId;
+use leeward_core::failure::{Failure, external, hint_of, refused};
+use leeward_core::fleet::{Fleet, context_hint};
+use leeward_adapters::kubernetes::{KubeOptions, ReadRequest};
+use leeward_core::model::cluster::{Cluster, ClusterId, NAMESPACE_HINT};
+use leeward_core::model::config::Config;
+use leeward_core::model::live::{ErrorReason, ReadResult, RequestError};
+use leeward_core::model::observed::{BackupObject, ClusterState, NamespaceBackups, UnprotectedRecords};
+use leeward_core::model::placement::Placement;
+use leeward_core::model::server_id::SiteId;
 use crate::state::Sites;
-use crate::suggestion::{Flag, Hint, placeholder};
-use crate::threads::parallel;
+use leeward_core::suggestion::{Flag, Hint, placeholder};
+use leeward_adapters::threads::parallel;
 
 /// The live state of several clusters.
 #[derive(Default)]
-pub struct Observations {
+pub(crate) struct Observations {
     /// A description of each API server that was asked.
-    pub servers: Vec<String>,
+    pub(crate) servers: Vec<String>,
     /// One entry for each requested cluster.
-    pub clusters: BTreeMap<ClusterId, Observation>,
+    pub(crate) clusters: BTreeMap<ClusterId, Observation>,
 }
 
 /// [`Observations`], and the records of earlier runs of `advance` on the Backups of each cluster.
@@ -35,24 +35,24 @@ pub(crate) struct RecordedObservations {
 }
 
 /// The live state of one cluster.
-pub struct Observation {
+pub(crate) struct Observation {
     /// The cluster object, if it was found and identified.
-    pub state: Result<ClusterState, Unobserved>,
+    pub(crate) state: Result<ClusterState, Unobserved>,
     /// The Backups of this cluster. The list is known to be complete only if `state` is `Ok`.
-    pub backups: Result<Vec<BackupObject>, Unobserved>,
+    pub(crate) backups: Result<Vec<BackupObject>, Unobserved>,
 }
 
 /// The reason why a part of a cluster is unknown.
 #[derive(Debug, Clone)]
-pub struct Unobserved {
-    pub failure: Failure,
+pub(crate) struct Unobserved {
+    pub(crate) failure: Failure,
     /// Whether the command should fail. That is so only if a request failed on the API server that
     /// `--context` or `--kubeconfig` selects.
-    pub is_fatal: bool,
+    pub(crate) is_fatal: bool,
     /// Whether the API server runs another cluster with the same name.
-    pub is_other_site: bool,
+    pub(crate) is_other_site: bool,
     /// Whether the API server has no cluster with this name.
-    pub is_absent: bool,
+    pub(crate) is_absent: bool,
 }
 
 impl Unobserved {

@@ -11,12 +11,12 @@ use super::run_log::RunLog;
 use super::snapshot::Snapshot;
 use super::task::{Deadlines, Task};
 use super::test_backups::write_records;
-use crate::advance::controller::{Deadline, Step};
-use crate::advance::{AdvanceState, Reason};
-use crate::forge::{Forge, comment_name};
-use crate::model::finding::ids;
-use crate::model::incident::Stage;
-use crate::report::{ClusterProgress, reminder_comment};
+use leeward_core::advance::controller::{Deadline, Step};
+use leeward_core::advance::{AdvanceState, Reason};
+use leeward_adapters::forge::{Forge, comment_name};
+use leeward_core::model::finding::ids;
+use leeward_core::model::incident::Stage;
+use leeward_core::report::{ClusterProgress, reminder_comment};
 
 const COMMENT_KIND: &str = "reminder";
 

@@ -5,13 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use jiff::{SignedDuration, Timestamp};
 
 use super::snapshot::Snapshot;
-use crate::advance::controller::Rejection;
-use crate::forge::{Marker, PullRequest, PullRequestState};
-use crate::model::cluster::Cluster;
-use crate::model::incident::Stage;
-use crate::model::name::IncidentId;
-use crate::plan::generate_incident_id;
-use crate::report::PullRequestStatus;
+use leeward_core::advance::controller::Rejection;
+use leeward_adapters::forge::{Marker, PullRequest, PullRequestState};
+use leeward_core::model::cluster::Cluster;
+use leeward_core::model::incident::Stage;
+use leeward_core::model::name::IncidentId;
+use leeward_core::plan::generate_incident_id;
+use leeward_core::report::PullRequestStatus;
 use crate::state::incidents::branch_name;
 use crate::workflow::shared::forges::state_name;
 

@@ -9,15 +9,15 @@ use anyhow::Context as _;
 
 use super::observer::Observer;
 use super::subject::Subject;
-use crate::advance::controller::OpenIncident;
-use crate::errors::to_failure;
-use crate::git::Base;
-use crate::model::backup::BackupSpec;
-use crate::model::config::Config;
-use crate::model::finding::Finding;
-use crate::model::incident::{Action, Incident, Stage};
-use crate::plan::destination::{Destination, list_destinations};
-use crate::readiness::unchecked_target;
+use leeward_core::advance::controller::OpenIncident;
+use leeward_adapters::errors::to_failure;
+use leeward_adapters::git::Base;
+use leeward_core::model::backup::BackupSpec;
+use leeward_core::model::config::Config;
+use leeward_core::model::finding::Finding;
+use leeward_core::model::incident::{Action, Incident, Stage};
+use leeward_core::plan::destination::{Destination, list_destinations};
+use leeward_core::readiness::unchecked_target;
 use crate::state::Deployment;
 use crate::workflow::shared::probes::{DestinationTest, map_by_server};
 

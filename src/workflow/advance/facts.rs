@@ -5,12 +5,12 @@ use super::observer::Observer;
 use super::settled_specs::read_settled_specs;
 use super::subject::Subject;
 use super::{destinations, probes, restores, stored_data, targets, verification, workloads};
-use crate::advance::Reason;
-use crate::advance::controller::{
+use leeward_core::advance::Reason;
+use leeward_core::advance::controller::{
     Commands as _, Decision, Diagnosed, DiagnosisRef, Fact, PullRequests, Request, Run, decide,
 };
-use crate::model::backup::Storage;
-use crate::suggestion::Subcommand;
+use leeward_core::model::backup::Storage;
+use leeward_core::suggestion::Subcommand;
 use crate::workflow::diagnose::ClusterDiagnosis;
 use crate::workflow::shared::probes::{map_by_server, partition_by_server};
 

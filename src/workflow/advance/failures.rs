@@ -1,10 +1,10 @@
 //! Turns the failure of another workflow into the state of a cluster.
 
-use crate::advance::{Progress, Reason};
-use crate::errors::to_failure;
-use crate::failure::{Failure, FailureKind, external};
-use crate::model::live::RequestError;
-use crate::suggestion::{Hint, SuggestedCommand};
+use leeward_core::advance::{Progress, Reason};
+use leeward_adapters::errors::to_failure;
+use leeward_core::failure::{Failure, FailureKind, external};
+use leeward_core::model::live::RequestError;
+use leeward_core::suggestion::{Hint, SuggestedCommand};
 
 pub(super) fn request_failure(error: RequestError) -> Failure {
     external(error.message).optional_hint(error.hint)

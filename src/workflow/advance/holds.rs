@@ -6,12 +6,12 @@ use std::collections::BTreeMap;
 use super::run_log::RunLog;
 use super::snapshot::Snapshot;
 use super::task::Task;
-use crate::advance::Reason;
-use crate::advance::controller::Review;
-use crate::forge::comment_name;
-use crate::model::finding::ids;
-use crate::model::incident::Stage;
-use crate::report::{
+use leeward_core::advance::Reason;
+use leeward_core::advance::controller::Review;
+use leeward_adapters::forge::comment_name;
+use leeward_core::model::finding::ids;
+use leeward_core::model::incident::Stage;
+use leeward_core::report::{
     ProposalStatus, PullRequestStatus, failed_destination_comment, hold_comment, obstacle_comment,
     recovery_comment,
 };

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use super::snapshot::Snapshot;
-use crate::advance::controller::{IncidentChoice, NewIncident};
-use crate::plan::generate_incident_id;
+use leeward_core::advance::controller::{IncidentChoice, NewIncident};
+use leeward_core::plan::generate_incident_id;
 
 pub(super) struct IncidentIds<'a> {
     snapshot: &'a Snapshot<'a>,

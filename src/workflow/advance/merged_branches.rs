@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 
 use super::run_log::RunLog;
 use super::snapshot::Snapshot;
-use crate::forge::Forge;
-use crate::git::Remote;
-use crate::lifecycle::Rollout;
-use crate::model::finding::ids;
-use crate::report::{AdvanceStep, StepKind};
+use leeward_adapters::forge::Forge;
+use leeward_adapters::git::Remote;
+use leeward_core::lifecycle::Rollout;
+use leeward_core::model::finding::ids;
+use leeward_core::report::{AdvanceStep, StepKind};
 use crate::state::incidents::parse_branch_name;
 
 /// After this many failures, the remaining branches wait for the next run. Each failure may have

@@ -5,7 +5,7 @@
 //! 1. **Observe.** It fetches, and reads Git, the forge and the sites (`snapshot`, `subject`). `facts`
 //!    adds the probes, and each costly fact that the decision asks for (`verification`, `stored_data`,
 //!    `restores`, `workloads`, `targets`, `destinations`, `declined`).
-//! 2. **Decide.** [`crate::advance::controller::decide`] returns the verdict and the actions of each cluster, and
+//! 2. **Decide.** [`leeward_core::advance::controller::decide`] returns the verdict and the actions of each cluster, and
 //!    groups them into pull requests.
 //! 3. **Act.** It starts test backups (`test_backups`), opens pull requests (`new_incidents`,
 //!    `proposals`), keeps the open ones up to date (`holds`, `open_pulls`, `obsolete_pulls`), and deletes
@@ -59,11 +59,11 @@ use std::time::{Duration, Instant};
 
 use jiff::Timestamp;
 
-use crate::advance::AdvanceState;
-use crate::errors::to_failure;
-use crate::failure::{FailureKind, kind_of, refused};
-use crate::model::finding::{Finding, ids};
-use crate::report::{AdvanceOutcome, AdvanceReport, FindingReport, StepKind};
+use leeward_core::advance::AdvanceState;
+use leeward_adapters::errors::to_failure;
+use leeward_core::failure::{FailureKind, kind_of, refused};
+use leeward_core::model::finding::{Finding, ids};
+use leeward_core::report::{AdvanceOutcome, AdvanceReport, FindingReport, StepKind};
 use crate::state::Workspace;
 use observer::Observer;
 use run_log::RunLog;

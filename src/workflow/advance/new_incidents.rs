@@ -10,17 +10,17 @@ use super::proposals::{self, record_all};
 use super::run_log::RunLog;
 use super::snapshot::Snapshot;
 use super::task::Task;
-use crate::advance::KeyState;
-use crate::advance::controller::{
+use leeward_core::advance::KeyState;
+use leeward_core::advance::controller::{
     ChosenTarget, DiagnosisRef, IncidentChoice, IncidentPlan, NewIncident, RescueGroup, Review,
     Step, recommend_move,
 };
-use crate::model::duration::format_time;
-use crate::model::incident::Stage;
-use crate::readiness::TargetObstacle;
-use crate::report::{AdvanceStep, DiagnosisReport, StepKind};
-use crate::s3::S3Location;
-use crate::suggestion::{ArgumentValue, Flag, SuggestedCommand};
+use leeward_core::model::duration::format_time;
+use leeward_core::model::incident::Stage;
+use leeward_core::readiness::TargetObstacle;
+use leeward_core::report::{AdvanceStep, DiagnosisReport, StepKind};
+use leeward_adapters::s3::S3Location;
+use leeward_core::suggestion::{ArgumentValue, Flag, SuggestedCommand};
 use crate::workflow::recovery::ClusterFindings;
 
 /// The clusters of one pull request.

@@ -5,10 +5,10 @@ use super::outcome::Outcome;
 use super::run_log::RunLog;
 use super::snapshot::Snapshot;
 use super::task::Task;
-use crate::forge::Marker;
-use crate::git::Remote;
-use crate::model::finding::ids;
-use crate::report::{AdvanceStep, StepKind};
+use leeward_adapters::forge::Marker;
+use leeward_adapters::git::Remote;
+use leeward_core::model::finding::ids;
+use leeward_core::report::{AdvanceStep, StepKind};
 use crate::state::incidents::parse_branch_name;
 
 const REASON: &str = "the storage works again, and each cluster has a new backup";

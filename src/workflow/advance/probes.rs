@@ -6,8 +6,8 @@ use std::sync::Arc;
 use super::observer::Observer;
 use crate::state::sites::LiveCluster;
 
-use crate::model::backup::Storage;
-use crate::readiness::Health;
+use leeward_core::model::backup::Storage;
+use leeward_core::readiness::Health;
 use crate::workflow::shared::integrity::StorageKeys;
 use crate::workflow::shared::probes::{Prober, map_by_server};
 

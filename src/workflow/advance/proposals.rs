@@ -6,12 +6,12 @@ use super::proposal_spec::ProposalSpec;
 use super::run_log::RunLog;
 use super::snapshot::Snapshot;
 use super::task::Task;
-use crate::advance::controller::{Rejection, StageGroup, Step};
-use crate::errors::to_failure;
-use crate::failure::FailureKind;
-use crate::model::cluster::Cluster;
-use crate::model::finding::ids;
-use crate::report::{AdvanceStep, ClusterReport, PlanReport, PullRequestStatus, StepKind};
+use leeward_core::advance::controller::{Rejection, StageGroup, Step};
+use leeward_adapters::errors::to_failure;
+use leeward_core::failure::FailureKind;
+use leeward_core::model::cluster::Cluster;
+use leeward_core::model::finding::ids;
+use leeward_core::report::{AdvanceStep, ClusterReport, PlanReport, PullRequestStatus, StepKind};
 use crate::workflow::recovery::RecoveryOutcome;
 use crate::workflow::shared::new_plan::announce_new_plan;
 

@@ -8,12 +8,12 @@ use super::proposals::{record_all, record_outcome};
 use super::run_log::RunLog;
 use super::snapshot::Snapshot;
 use super::task::Task;
-use crate::advance::Reason;
-use crate::advance::controller::{IncidentPlan, OpenIncident};
-use crate::errors::to_failure;
-use crate::lifecycle::Rollout;
-use crate::model::cluster::{Cluster, ClusterId};
-use crate::suggestion::{Flag, Subcommand};
+use leeward_core::advance::Reason;
+use leeward_core::advance::controller::{IncidentPlan, OpenIncident};
+use leeward_adapters::errors::to_failure;
+use leeward_core::lifecycle::Rollout;
+use leeward_core::model::cluster::{Cluster, ClusterId};
+use leeward_core::suggestion::{Flag, Subcommand};
 use crate::workflow::keys::{
     KeyAction, KeyHolders, KeyReplacement, KeySettings, RecentChange, RotationOptions,
 };

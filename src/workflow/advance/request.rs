@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use crate::forge::ForgeKind;
-use crate::git::Signing;
-use crate::kubernetes::KubeOptions;
+use leeward_adapters::forge::ForgeKind;
+use leeward_adapters::git::Signing;
+use leeward_adapters::kubernetes::KubeOptions;
 use crate::state::{BuildOptions, RepositoryOptions};
 
 /// Settings that are `None` or empty come from `leeward.yaml`.

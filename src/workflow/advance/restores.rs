@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use super::observer::Observer;
-use crate::errors::to_failure;
-use crate::model::observed::RestoreObject;
-use crate::threads::parallel;
+use leeward_adapters::errors::to_failure;
+use leeward_core::model::observed::RestoreObject;
+use leeward_adapters::threads::parallel;
 
 /// `clusters` has the positions of the clusters.
 pub(super) fn list_restores(observer: &mut Observer<'_>, clusters: Vec<usize>) {

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use crate::advance::controller::Unchecked;
-use crate::errors::to_failure;
-use crate::model::finding::Finding;
-use crate::report::{AdvanceStep, ClusterProtection, FindingReport};
+use leeward_core::advance::controller::Unchecked;
+use leeward_adapters::errors::to_failure;
+use leeward_core::model::finding::Finding;
+use leeward_core::report::{AdvanceStep, ClusterProtection, FindingReport};
 
 /// What a run has done and found so far.
 #[derive(Default)]

@@ -1,12 +1,12 @@
 //! Reads the settings of a run, and reports mistakes in them while there is no outage yet.
 
 use super::{AdvanceRequest, RunLog};
-use crate::errors::to_external_failure;
-use crate::failure::{Failure, refused};
-use crate::forge::{Forge, ForgeKind};
-use crate::git::{Remote, Repository, Tree};
-use crate::model::finding::{Finding, ids};
-use crate::report::FindingReport;
+use leeward_adapters::errors::to_external_failure;
+use leeward_core::failure::{Failure, refused};
+use leeward_adapters::forge::{Forge, ForgeKind};
+use leeward_adapters::git::{Remote, Repository, Tree};
+use leeward_core::model::finding::{Finding, ids};
+use leeward_core::report::FindingReport;
 use crate::state::config::{read_committed_config, uncommitted_config};
 use crate::state::unread::{UnreadReason, UnreadSource};
 use crate::workflow::shared::broken_roots::build_hint;

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use super::snapshot::Snapshot;
-use crate::advance::MAX_ROLLOUT_TIME;
-use crate::git::Commit;
-use crate::model::backup::BackupSpec;
-use crate::model::cluster::{Cluster, ClusterId};
+use leeward_core::advance::MAX_ROLLOUT_TIME;
+use leeward_adapters::git::Commit;
+use leeward_core::model::backup::BackupSpec;
+use leeward_core::model::cluster::{Cluster, ClusterId};
 
 /// The most commits that are built to find a change that was reverted.
 const MAX_RECENT_COMMITS: usize = 10;

@@ -7,11 +7,11 @@ use jiff::Timestamp;
 use super::observer::Observer;
 use crate::state::sites::ClusterStorages;
 
-use crate::advance::controller::{Presence, StoredData};
-use crate::errors::to_failure;
-use crate::integrity::Unchecked;
-use crate::model::live::ErrorReason;
-use crate::readiness::{ExpectedActivity, UploadSample, check_uploads};
+use leeward_core::advance::controller::{Presence, StoredData};
+use leeward_adapters::errors::to_failure;
+use leeward_core::integrity::Unchecked;
+use leeward_core::model::live::ErrorReason;
+use leeward_core::readiness::{ExpectedActivity, UploadSample, check_uploads};
 use crate::workflow::shared::integrity::{BackupChecker, CheckOptions, StorageKeys};
 use crate::workflow::shared::probes::map_by_server;
 

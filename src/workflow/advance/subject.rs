@@ -4,17 +4,17 @@ use std::collections::BTreeMap;
 
 use super::failures::complete_hint;
 use super::snapshot::{NotRead, Snapshot};
-use crate::advance::controller::{ClusterObjects, Commands, Facts, ObservedCluster, UnreadCluster};
-use crate::advance::{Progress, Reason};
-use crate::kubernetes::KubeOptions;
-use crate::model::cluster::{Cluster, ClusterId};
-use crate::model::incident::Stage;
-use crate::model::observed::BackupObject;
-use crate::model::placement::Placement;
-use crate::model::server_id::SiteId;
+use leeward_core::advance::controller::{ClusterObjects, Commands, Facts, ObservedCluster, UnreadCluster};
+use leeward_core::advance::{Progress, Reason};
+use leeward_adapters::kubernetes::KubeOptions;
+use leeward_core::model::cluster::{Cluster, ClusterId};
+use leeward_core::model::incident::Stage;
+use leeward_core::model::observed::BackupObject;
+use leeward_core::model::placement::Placement;
+use leeward_core::model::server_id::SiteId;
 use crate::state::Declared;
 use crate::state::sites::LiveCluster;
-use crate::suggestion::{Arguments, Flag, Subcommand, SuggestedCommand};
+use leeward_core::suggestion::{Arguments, Flag, Subcommand, SuggestedCommand};
 use crate::workflow::recovery::WatchedCluster;
 
 pub(super) struct Subject<'a> {

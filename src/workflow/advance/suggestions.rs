@@ -1,12 +1,12 @@
 //! The commands with which a person takes or inspects a single step.
 
 use super::snapshot::Snapshot;
-use crate::forge::ForgeKind;
-use crate::kubernetes::KubeOptions;
-use crate::model::cluster::{Cluster, ClusterId};
-use crate::model::incident::{Incident, Stage};
-use crate::next_step::{FlagOrder, Invocation, Keys, Proposal, Step, Verification};
-use crate::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand, placeholder};
+use leeward_adapters::forge::ForgeKind;
+use leeward_adapters::kubernetes::KubeOptions;
+use leeward_core::model::cluster::{Cluster, ClusterId};
+use leeward_core::model::incident::{Incident, Stage};
+use leeward_core::next_step::{FlagOrder, Invocation, Keys, Proposal, Step, Verification};
+use leeward_core::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand, placeholder};
 use crate::workflow::keys::has_same_key_source;
 
 impl Snapshot<'_> {

@@ -7,13 +7,13 @@ use super::outcome::Outcome;
 use super::run_log::RunLog;
 use super::snapshot::Snapshot;
 use super::subject::Subject;
-use crate::advance::controller::{
+use leeward_core::advance::controller::{
     Deadline, Decision, NewBackup, OpenIncident, ProbeRecord, Review, Step,
 };
-use crate::advance::{Progress, Reason};
-use crate::model::cluster::{Cluster, ClusterId};
-use crate::report::{ClusterProgress, ClusterProtection, PullRequestStatus};
-use crate::suggestion::SuggestedCommand;
+use leeward_core::advance::{Progress, Reason};
+use leeward_core::model::cluster::{Cluster, ClusterId};
+use leeward_core::report::{ClusterProgress, ClusterProtection, PullRequestStatus};
+use leeward_core::suggestion::SuggestedCommand;
 
 pub(super) type Deadlines<'a> = BTreeMap<&'a ClusterId, Deadline>;
 

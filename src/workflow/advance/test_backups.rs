@@ -9,15 +9,15 @@ use super::snapshot::Snapshot;
 use super::subject::Subject;
 use super::task::Task;
 use super::verification::run_verify;
-use crate::advance::Reason;
-use crate::advance::controller::{Commands as _, NewBackup, OpenIncident, ProbeRecord, Step};
-use crate::failure::external;
-use crate::kubernetes::CreateOutcome;
-use crate::model::incident::Stage;
-use crate::model::object::{BACKUP_KIND, ObjectId, PXC_GROUP};
-use crate::report::{AdvanceStep, StepKind, VerdictReport, abbreviate_list};
-use crate::suggestion::{Flag, Subcommand, SuggestedCommand};
-use crate::verify::{ProofCriteria, TestBackup};
+use leeward_core::advance::Reason;
+use leeward_core::advance::controller::{Commands as _, NewBackup, OpenIncident, ProbeRecord, Step};
+use leeward_core::failure::external;
+use leeward_adapters::kubernetes::CreateOutcome;
+use leeward_core::model::incident::Stage;
+use leeward_core::model::object::{BACKUP_KIND, ObjectId, PXC_GROUP};
+use leeward_core::report::{AdvanceStep, StepKind, VerdictReport, abbreviate_list};
+use leeward_core::suggestion::{Flag, Subcommand, SuggestedCommand};
+use leeward_core::verify::{ProofCriteria, TestBackup};
 use crate::workflow::verify::BackupSelection;
 
 pub(super) fn start_all(snapshot: &Snapshot<'_>, tasks: &mut [Task<'_>], log: &mut RunLog) {

@@ -8,14 +8,14 @@ use super::failures::report_error;
 use super::observer::Observer;
 use super::snapshot::Snapshot;
 use super::subject::Subject;
-use crate::advance::controller::{Commands as _, OpenIncident, Verification};
-use crate::failure::Failure;
-use crate::git::ChangeStatus;
-use crate::kustomize::files::Files as _;
-use crate::model::incident::IncidentCluster;
-use crate::report::VerdictReport;
+use leeward_core::advance::controller::{Commands as _, OpenIncident, Verification};
+use leeward_core::failure::Failure;
+use leeward_adapters::git::ChangeStatus;
+use leeward_kustomize::files::Files as _;
+use leeward_core::model::incident::IncidentCluster;
+use leeward_core::report::VerdictReport;
 use crate::state::incidents::find_backup_bounds;
-use crate::verify::{ProofCriteria, Verdict};
+use leeward_core::verify::{ProofCriteria, Verdict};
 use crate::workflow::verify::{BackupSelection, MergedStageCheck};
 
 /// Judges merged stages by the Backups that exist. Each request has the position of a cluster, and the

@@ -6,14 +6,14 @@ use serde_json::Value;
 
 use super::observer::Observer;
 use super::subject::Subject;
-use crate::errors::to_failure;
-use crate::kubernetes::{ReadDetail, ReadRequest};
-use crate::model::live::ReadResult;
-use crate::model::object::ObjectId;
-use crate::model::observed::JobState;
+use leeward_adapters::errors::to_failure;
+use leeward_adapters::kubernetes::{ReadDetail, ReadRequest};
+use leeward_core::model::live::ReadResult;
+use leeward_core::model::object::ObjectId;
+use leeward_core::model::observed::JobState;
 use crate::state::Sites;
 use crate::state::sites::LiveCluster;
-use crate::threads::parallel;
+use leeward_adapters::threads::parallel;
 
 /// `clusters` has the positions of the clusters.
 pub(super) fn count_failed_pods(observer: &mut Observer<'_>, clusters: &[usize]) {

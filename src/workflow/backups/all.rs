@@ -8,11 +8,11 @@ use super::{
     BackupsOutcome, BackupsRequest, SharedReads, UnknownStorage, check_storage_names,
     report_cluster,
 };
-use crate::failure::{Failure, external};
-use crate::report::{BackupsList, ClusterBackups};
+use leeward_core::failure::{Failure, external};
+use leeward_core::report::{BackupsList, ClusterBackups};
 use crate::state::Workspace;
 use crate::state::sites::{AllClusters, Visited};
-use crate::suggestion::{Flag, Subcommand, SuggestedCommand};
+use leeward_core::suggestion::{Flag, Subcommand, SuggestedCommand};
 
 pub(crate) enum AllOutcome {
     /// There is only one cluster.

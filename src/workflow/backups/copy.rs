@@ -10,24 +10,24 @@ use std::path::Path;
 use jiff::Timestamp;
 
 use super::BackupsRequest;
-use crate::backups::{RetainedBackup, list_variable_checks};
-use crate::failure::refused;
-use crate::model::backup::{BackupSpec, Storage};
-use crate::model::location::canonical_endpoint_in_region;
-use crate::model::name::parse_object_name;
-use crate::model::observed::ClusterState;
-use crate::model::port_forward::ServicePort;
-use crate::model::target::{SecretKeyRef, parse_prefix};
-use crate::redact::Resolved;
-use crate::render::copy::{
+use leeward_core::backups::{RetainedBackup, list_variable_checks};
+use leeward_core::failure::refused;
+use leeward_core::model::backup::{BackupSpec, Storage};
+use leeward_core::model::location::canonical_endpoint_in_region;
+use leeward_core::model::name::parse_object_name;
+use leeward_core::model::observed::ClusterState;
+use leeward_core::model::port_forward::ServicePort;
+use leeward_core::model::target::{SecretKeyRef, parse_prefix};
+use leeward_core::redact::Resolved;
+use leeward_core::render::copy::{
     BackupCopy, BinlogCopy, CopyRestore, CopyScript, Destination, Destinations, RcloneRemote,
     RestoreOptions, RestoreSource, ScriptSite, render_copy_restore_on_site,
     render_copy_script_with, render_gap_condition, render_pitr_section,
 };
-use crate::s3::{AddressingStyle, S3Location, TlsTrust, UnsupportedStorage};
+use leeward_adapters::s3::{AddressingStyle, S3Location, TlsTrust, UnsupportedStorage};
 use crate::state::sites::ConnectedCluster;
-use crate::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand, placeholder};
-use crate::verify::BackupDestination;
+use leeward_core::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand, placeholder};
+use leeward_core::verify::BackupDestination;
 
 struct CopyPlanner<'a> {
     namespace: &'a str,

@@ -5,15 +5,15 @@ use std::path::absolute;
 use jiff::Timestamp;
 
 use super::BackupsRequest;
-use crate::backups::{DeletionPlan, IncidentFacts};
-use crate::kubernetes::KubeOptions;
-use crate::model::cluster::ClusterId;
-use crate::render::deletion::DeletionScript;
-use crate::report::DeletionsReport;
+use leeward_core::backups::{DeletionPlan, IncidentFacts};
+use leeward_adapters::kubernetes::KubeOptions;
+use leeward_core::model::cluster::ClusterId;
+use leeward_core::render::deletion::DeletionScript;
+use leeward_core::report::DeletionsReport;
 use crate::state::incidents::read_closed_incidents;
 use crate::state::sites::{ConnectedCluster, LiveCluster};
 use crate::state::{Deployment, RepositoryOptions, Workspace};
-use crate::suggestion::{Flag, Subcommand, SuggestedCommand};
+use leeward_core::suggestion::{Flag, Subcommand, SuggestedCommand};
 use crate::workflow::shared::deletions::{BinlogFolder, DeletionReader};
 use crate::workflow::shared::integrity::BackupChecker;
 

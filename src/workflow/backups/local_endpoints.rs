@@ -7,12 +7,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
-use crate::backups::RetainedBackup;
-use crate::failure::{Failure, usage};
-use crate::model::backup::{BackupSpec, Storage};
-use crate::model::location::{Endpoint, canonical_endpoint};
-use crate::render::copy::{CopyScript, RcloneRemote};
-use crate::suggestion::{Flag, Hint, placeholder};
+use leeward_core::backups::RetainedBackup;
+use leeward_core::failure::{Failure, usage};
+use leeward_core::model::backup::{BackupSpec, Storage};
+use leeward_core::model::location::{Endpoint, canonical_endpoint};
+use leeward_core::render::copy::{CopyScript, RcloneRemote};
+use leeward_core::suggestion::{Flag, Hint, placeholder};
 
 /// The local address for each server, which is `host:port` as pods see it.
 pub(super) struct LocalEndpoints(BTreeMap<String, Endpoint>);

@@ -18,18 +18,18 @@ use std::path::Path;
 
 use jiff::Timestamp;
 
-use crate::backups::{RetainedBackup, list_retained};
-use crate::failure::{Failure, external, refused};
-use crate::integrity::StoredBackup;
-use crate::model::backup::{BackupSpec, Storage};
-use crate::model::live::RequestError;
-use crate::model::name::closest_name;
-use crate::model::observed::BackupObject;
-use crate::report::{BackupsReport, RetainedBackupReport, StorageSummary};
+use leeward_core::backups::{RetainedBackup, list_retained};
+use leeward_core::failure::{Failure, external, refused};
+use leeward_core::integrity::StoredBackup;
+use leeward_core::model::backup::{BackupSpec, Storage};
+use leeward_core::model::live::RequestError;
+use leeward_core::model::name::closest_name;
+use leeward_core::model::observed::BackupObject;
+use leeward_core::report::{BackupsReport, RetainedBackupReport, StorageSummary};
 use crate::state::Workspace;
 use crate::state::sites::{BackupCache, ClusterStorages, ConnectedCluster, LiveCluster};
-use crate::suggestion::{ArgumentValue, Flag, Hint, Subcommand, SuggestedCommand};
-use crate::verify::BackupDestination;
+use leeward_core::suggestion::{ArgumentValue, Flag, Hint, Subcommand, SuggestedCommand};
+use leeward_core::verify::BackupDestination;
 use crate::workflow::shared::integrity::{BackupChecker, CheckOptions, StorageKeys};
 use deletions::Deletions;
 use local_endpoints::LocalEndpoints;

@@ -1,6 +1,6 @@
 //! The input of `leeward backups` without `--verify`.
 
-use crate::kubernetes::KubeOptions;
+use leeward_adapters::kubernetes::KubeOptions;
 use crate::state::RepositoryOptions;
 
 #[derive(Clone)]

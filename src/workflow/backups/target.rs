@@ -2,16 +2,16 @@
 //! `leeward.yaml`.
 
 use super::copy::join_bucket;
-use crate::failure::{Failure, refused};
-use crate::model::backup::{BackupSpec, Storage};
-use crate::model::config::Config;
-use crate::model::name::closest_name;
-use crate::model::selector::Selector;
-use crate::model::target::Target;
-use crate::model::target_entry::{TargetEntry, TargetSyntax};
+use leeward_core::failure::{Failure, refused};
+use leeward_core::model::backup::{BackupSpec, Storage};
+use leeward_core::model::config::Config;
+use leeward_core::model::name::closest_name;
+use leeward_core::model::selector::Selector;
+use leeward_core::model::target::Target;
+use leeward_core::model::target_entry::{TargetEntry, TargetSyntax};
 use crate::state::Workspace;
 use crate::state::sites::ConnectedCluster;
-use crate::suggestion::{ArgumentValue, Flag, Hint, placeholder};
+use leeward_core::suggestion::{ArgumentValue, Flag, Hint, placeholder};
 
 /// Returns the storage that `--copy-to` names.
 ///

@@ -7,15 +7,15 @@ use super::read_cluster::ReadCluster;
 use super::restore_rehearsal::rehearse_live;
 use super::versions::Operator;
 use super::{restore, warnings};
-use crate::integrity::{RestoreVersions, Unchecked};
-use crate::model::live::ErrorReason;
-use crate::model::version::VersionRules;
-use crate::preview::restore::RestoreEvidence;
-use crate::readiness::{
+use leeward_core::integrity::{RestoreVersions, Unchecked};
+use leeward_core::model::live::ErrorReason;
+use leeward_core::model::version::VersionRules;
+use leeward_core::preview::restore::RestoreEvidence;
+use leeward_core::readiness::{
     CheckKind, RestoreRehearsal, check_paused_binlogs, judge_spelling_with_crds,
     warn_missing_zone_files,
 };
-use crate::report::{ClusterIdentity, ClusterReadiness, FindingReport, IncidentSummary};
+use leeward_core::report::{ClusterIdentity, ClusterReadiness, FindingReport, IncidentSummary};
 use crate::state::Declared;
 use crate::state::sites::access_for;
 use crate::workflow::recovery::RehearsedCluster;

@@ -3,18 +3,18 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::checker::Checker;
-use crate::errors::to_external_failure;
-use crate::failure::Failure;
-use crate::kubernetes::{KubeOptions, ReadDetail, ReadRequest};
-use crate::model::cluster::ClusterId;
-use crate::model::drill::{CLAIM_NAME, DrillRecords, NAME};
-use crate::model::drill_settings::DrillSettings;
-use crate::model::live::{ErrorReason, ReadResult, RequestError};
-use crate::model::object::{ObjectId, PXC_GROUP, PXC_KIND};
-use crate::model::observed::Meta;
-use crate::readiness::{DrillAssessment, DrillStanding, SiteDrills};
-use crate::report::{ClusterDrills, ClusterIdentity, ClusterReadiness};
-use crate::threads::parallel;
+use leeward_adapters::errors::to_external_failure;
+use leeward_core::failure::Failure;
+use leeward_adapters::kubernetes::{KubeOptions, ReadDetail, ReadRequest};
+use leeward_core::model::cluster::ClusterId;
+use leeward_core::model::drill::{CLAIM_NAME, DrillRecords, NAME};
+use leeward_core::model::drill_settings::DrillSettings;
+use leeward_core::model::live::{ErrorReason, ReadResult, RequestError};
+use leeward_core::model::object::{ObjectId, PXC_GROUP, PXC_KIND};
+use leeward_core::model::observed::Meta;
+use leeward_core::readiness::{DrillAssessment, DrillStanding, SiteDrills};
+use leeward_core::report::{ClusterDrills, ClusterIdentity, ClusterReadiness};
+use leeward_adapters::threads::parallel;
 
 /// By context. `None` is the site that leeward runs in.
 type DrillSites<'a> = BTreeMap<Option<String>, SiteDrills<'a>>;

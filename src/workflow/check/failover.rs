@@ -4,15 +4,15 @@ use jiff::civil::Date;
 
 use super::checker::Checker;
 use super::read_cluster::ReadCluster;
-use crate::integrity::Unchecked;
-use crate::model::backup::Storage;
-use crate::readiness::{
+use leeward_core::integrity::Unchecked;
+use leeward_core::model::backup::Storage;
+use leeward_core::readiness::{
     CheckKind, CheckResult, KeyExpiry, OutageRehearsal, ProvenRecovery, Readiness,
     check_certificate, check_key_expiry, check_missing_target_in, check_source,
     check_storage_class, check_target_choice, check_write, discount_service_probe,
 };
-use crate::s3::TlsTrust;
-use crate::suggestion::{Flag, Hint};
+use leeward_adapters::s3::TlsTrust;
+use leeward_core::suggestion::{Flag, Hint};
 use crate::workflow::recovery::RehearsedCluster;
 use crate::workflow::shared::probes::{ProbedStorage, SECRET_ACCESS_HINT, report_unsent_probe};
 

@@ -4,13 +4,13 @@
 use jiff::Timestamp;
 
 use super::CheckRequest;
-use crate::errors::to_failure;
-use crate::failure::Failure;
-use crate::forge::{Forge, PullRequestPermission};
-use crate::git::{PROBE_BRANCH, PushProbe, PushRejection, Remote, Repository};
-use crate::readiness::{CheckKind, CheckResult, check_forge_token};
+use leeward_adapters::errors::to_failure;
+use leeward_core::failure::Failure;
+use leeward_adapters::forge::{Forge, PullRequestPermission};
+use leeward_adapters::git::{PROBE_BRANCH, PushProbe, PushRejection, Remote, Repository};
+use leeward_core::readiness::{CheckKind, CheckResult, check_forge_token};
 use crate::state::settings::Settings;
-use crate::suggestion::{Arguments, Flag, Hint};
+use leeward_core::suggestion::{Arguments, Flag, Hint};
 use crate::workflow::shared::forges;
 
 const SIGNING_HINT: &str = "the jobs of `advance` and `check` need `commit.gpgsign`, and a \
@@ -158,7 +158,7 @@ fn connect<'a>(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::readiness::Readiness;
+    use leeward_core::readiness::Readiness;
 
     #[test]
     fn a_denied_push_is_a_problem_unless_advance_may_have_other_rights() {

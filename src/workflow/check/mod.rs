@@ -1,6 +1,6 @@
 //! Finds out before an outage whether each cluster can be restored, and could fail over.
 //!
-//! This workflow connects three others, and [`crate::readiness`] judges their results:
+//! This workflow connects three others, and [`leeward_core::readiness`] judges their results:
 //!
 //! 1. `recovery` rehearses the failure of each storage server.
 //! 2. `backups::verify` checks the backups and binlogs (`restore`), and the rules of `preview` check
@@ -28,7 +28,7 @@ mod warnings;
 
 use jiff::Timestamp;
 
-use crate::report::{CheckReport, FindingReport, ReadinessReport};
+use leeward_core::report::{CheckReport, FindingReport, ReadinessReport};
 use crate::state::Workspace;
 use crate::workflow::recovery::{RehearsedCluster, rehearse};
 use crate::workflow::shared::probes::{RunClock, map_by_server};

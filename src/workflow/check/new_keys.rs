@@ -5,11 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use anyhow::{Context as _, bail, ensure};
 
 use super::checker::{Checker, KeyResults};
-use crate::errors::{borrow_result, to_failure};
-use crate::git::Signing;
-use crate::kubernetes::KubeOptions;
-use crate::model::cluster::{Cluster, ClusterId};
-use crate::readiness::{KeyRehearsal, has_key_settings};
+use leeward_adapters::errors::{borrow_result, to_failure};
+use leeward_adapters::git::Signing;
+use leeward_adapters::kubernetes::KubeOptions;
+use leeward_core::model::cluster::{Cluster, ClusterId};
+use leeward_core::readiness::{KeyRehearsal, has_key_settings};
 use crate::workflow::keys::{
     KeyAction, KeyHolders, KeyReplacement, KeySettings, KeyUsers, RotationOptions,
 };

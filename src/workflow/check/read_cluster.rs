@@ -1,10 +1,10 @@
 //! A live cluster whose checks can run, because it was read and its site is connected.
 
-use crate::errors::to_external_failure;
-use crate::integrity::Unchecked;
+use leeward_adapters::errors::to_external_failure;
+use leeward_core::integrity::Unchecked;
 use crate::state::Sites;
 use crate::state::sites::{ClusterStorages, Connection, LiveCluster};
-use crate::suggestion::SuggestedCommand;
+use leeward_core::suggestion::SuggestedCommand;
 
 /// A cluster that was read, with a connection to its site.
 pub(super) struct ReadCluster {

@@ -1,13 +1,13 @@
 //! The input of a check, and its translation for the planner.
 
-use crate::kubernetes::KubeOptions;
-use crate::kustomize::restrict::Restrictor;
-use crate::model::incident::Stage;
-use crate::plan::StorageScope;
-use crate::render::overlay::ActivationMethod;
+use leeward_adapters::kubernetes::KubeOptions;
+use leeward_kustomize::restrict::Restrictor;
+use leeward_core::model::incident::Stage;
+use leeward_core::plan::StorageScope;
+use leeward_core::render::overlay::ActivationMethod;
 use crate::state::config::ConfigFile;
 use crate::state::{BuildOptions, RepositoryOptions};
-use crate::suggestion::{Flag, Subcommand, SuggestedCommand};
+use leeward_core::suggestion::{Flag, Subcommand, SuggestedCommand};
 use crate::workflow::recovery::{
     IncidentOptions, KeyOptions, RecoveryFlags, RecoveryRequest, RepairOptions, SelectionOptions,
     TargetOptions,

@@ -6,17 +6,17 @@ use jiff::Timestamp;
 
 use super::checker::Checker;
 use super::read_cluster::ReadCluster;
-use crate::integrity::{Completeness, Restorability, RestoreVersions, Unchecked};
-use crate::model::backup::{BackupSpec, Storage};
-use crate::model::finding::{Finding, ids};
-use crate::model::observed::BackupObject;
-use crate::model::version::VersionRules;
-use crate::readiness::{
+use leeward_core::integrity::{Completeness, Restorability, RestoreVersions, Unchecked};
+use leeward_core::model::backup::{BackupSpec, Storage};
+use leeward_core::model::finding::{Finding, ids};
+use leeward_core::model::observed::BackupObject;
+use leeward_core::model::version::VersionRules;
+use leeward_core::readiness::{
     CheckKind, CheckResult, ExpirationFacts, Readiness, RestoreFacts, check_backup_age,
     check_schedules, warn_damaged_backups,
 };
-use crate::report::{BackupHistory, BackupSummary, VerifiedBackup};
-use crate::suggestion::{Flag, Subcommand, SuggestedCommand};
+use leeward_core::report::{BackupHistory, BackupSummary, VerifiedBackup};
+use leeward_core::suggestion::{Flag, Subcommand, SuggestedCommand};
 use crate::workflow::backups::verify::{suggest_full_backup, verify_connected};
 use crate::workflow::shared::integrity::{BackupChecker, CheckOptions};
 use crate::workflow::shared::probes::report_unsent_probe;

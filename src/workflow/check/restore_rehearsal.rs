@@ -3,12 +3,12 @@
 use super::checker::Checker;
 use super::read_cluster::ReadCluster;
 use super::restore::{RestoreOutcome, create_backup_checker};
-use crate::kubernetes::{ReadDetail, ReadRequest};
-use crate::model::observed::RestoreObject;
-use crate::model::version::Version;
-use crate::preview::restore::{BucketEvidence, RestoreEvidence};
-use crate::readiness::{RestoreRehearsal, check_interrupted_restore};
-use crate::suggestion::Subcommand;
+use leeward_adapters::kubernetes::{ReadDetail, ReadRequest};
+use leeward_core::model::observed::RestoreObject;
+use leeward_core::model::version::Version;
+use leeward_core::preview::restore::{BucketEvidence, RestoreEvidence};
+use leeward_core::readiness::{RestoreRehearsal, check_interrupted_restore};
+use leeward_core::suggestion::Subcommand;
 
 /// Rehearses the Restore of the best backup in `outcome`, and adds the results to it.
 pub(super) fn rehearse_live(

@@ -2,18 +2,18 @@
 
 use super::checker::Checker;
 use super::read_cluster::ReadCluster;
-use crate::errors::to_failure;
-use crate::integrity::{RestoreVersions, operator_image_version};
-use crate::model::cluster::{Cluster, ClusterId};
-use crate::model::config::Config;
-use crate::model::finding::Finding;
-use crate::model::live::RequestError;
-use crate::model::object::PXC_GROUP;
-use crate::model::server::ServerSettings;
-use crate::model::version::Version;
-use crate::readiness::{CheckResult, judge_versions, require_known_operator};
-use crate::threads::memo::Memo;
-use crate::version_check::{Crds, DeclaredOperator, Setup};
+use leeward_adapters::errors::to_failure;
+use leeward_core::integrity::{RestoreVersions, operator_image_version};
+use leeward_core::model::cluster::{Cluster, ClusterId};
+use leeward_core::model::config::Config;
+use leeward_core::model::finding::Finding;
+use leeward_core::model::live::RequestError;
+use leeward_core::model::object::PXC_GROUP;
+use leeward_core::model::server::ServerSettings;
+use leeward_core::model::version::Version;
+use leeward_core::readiness::{CheckResult, judge_versions, require_known_operator};
+use leeward_adapters::threads::memo::Memo;
+use leeward_core::version_check::{Crds, DeclaredOperator, Setup};
 use crate::workflow::shared::integrity::list_operator_pods;
 
 /// The reads that the clusters of a site share.

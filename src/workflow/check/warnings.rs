@@ -2,13 +2,13 @@
 //! fail over.
 
 use super::checker::Checker;
-use crate::model::finding::Finding;
-use crate::readiness::{
+use leeward_core::model::finding::Finding;
+use leeward_core::readiness::{
     ProvenRecovery, warn_ambiguous_target, warn_drift, warn_excluded_from_flux,
     warn_failing_backups, warn_target_on_own_server,
 };
 use crate::state::sites::LiveCluster;
-use crate::suggestion::Subcommand;
+use leeward_core::suggestion::Subcommand;
 use crate::workflow::recovery::RehearsedCluster;
 
 pub(super) fn collect(

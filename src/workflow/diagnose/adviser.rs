@@ -8,18 +8,18 @@ use super::evidence::CollectedEvidence;
 use super::{
     DiagnosisOptions, DiagnosisSubject, SharedReads, declared_storages, new_backup, summary,
 };
-use crate::diagnose::clock::{self, ClockFacts};
-use crate::diagnose::{
+use leeward_core::diagnose::clock::{self, ClockFacts};
+use leeward_core::diagnose::{
     Decision, Diagnosis, Evidence, Intent, NextStep, Observed, SettingsEvidence,
     decide_with_versions, is_probe,
 };
-use crate::integrity::RestoreVersions;
-use crate::model::cluster::Cluster;
-use crate::next_step::diagnose::CLUSTER_PLACEHOLDER;
-use crate::report::{ClockReport, DiagnosisReport};
-use crate::s3::{S3Location, TlsTrust};
+use leeward_core::integrity::RestoreVersions;
+use leeward_core::model::cluster::Cluster;
+use leeward_core::next_step::diagnose::CLUSTER_PLACEHOLDER;
+use leeward_core::report::{ClockReport, DiagnosisReport};
+use leeward_adapters::s3::{S3Location, TlsTrust};
 use crate::state::Workspace;
-use crate::suggestion::{Arguments, Flag, Subcommand, SuggestedCommand};
+use leeward_core::suggestion::{Arguments, Flag, Subcommand, SuggestedCommand};
 
 /// What Git may contribute to a report.
 #[derive(Clone, Copy, PartialEq, Eq)]

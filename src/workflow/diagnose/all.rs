@@ -8,18 +8,18 @@ use jiff::Timestamp;
 use super::shared_reads::SharedReads;
 use super::summary::invocation;
 use super::{DiagnoseOutcome, DiagnoseRequest, diagnose_subject, run_for_one};
-use crate::diagnose::{DeclaredEndpoints, RecoveryNeed, group_recoveries};
-use crate::failure::{Failure, external, refused};
-use crate::kubernetes::KubeOptions;
-use crate::model::cluster::{Cluster, ClusterId};
-use crate::model::name::closest_name;
-use crate::model::server_id::ServerId;
-use crate::report::{DiagnosedCluster, DiagnosisList, SuggestedRecovery};
+use leeward_core::diagnose::{DeclaredEndpoints, RecoveryNeed, group_recoveries};
+use leeward_core::failure::{Failure, external, refused};
+use leeward_adapters::kubernetes::KubeOptions;
+use leeward_core::model::cluster::{Cluster, ClusterId};
+use leeward_core::model::name::closest_name;
+use leeward_core::model::server_id::ServerId;
+use leeward_core::report::{DiagnosedCluster, DiagnosisList, SuggestedRecovery};
 use crate::state::ProbeCache;
 use crate::state::Workspace;
 use crate::state::deployment::ClusterSet;
 use crate::state::sites::{AllClusters, Visited};
-use crate::suggestion::{ArgumentValue, Flag, Hint, placeholder};
+use leeward_core::suggestion::{ArgumentValue, Flag, Hint, placeholder};
 
 pub(crate) enum AllOutcome {
     /// There is only one cluster.
@@ -168,7 +168,7 @@ fn suggest_recoveries(
 }
 
 /// Gives each server a label of the form `ENDPOINT#NUMBER`. One endpoint can be a different server on
-/// each site, but the signature of [`group_recoveries`] is frozen and takes only strings.
+/// each site, but [`group_recoveries`] takes only strings.
 #[derive(Default)]
 struct ServerLabels(BTreeMap<ServerId, String>);
 

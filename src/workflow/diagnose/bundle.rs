@@ -13,13 +13,13 @@ use serde::{Deserialize, Serialize};
 
 use super::DiagnosisSubject;
 use super::input::LogInput;
-use crate::diagnose::{ClusterSnapshot, ContainerLogId, SettingsEvidence};
-use crate::failure::{Failure, refused};
-use crate::model::path::RepoPath;
-use crate::redact::redact_quoted;
+use leeward_core::diagnose::{ClusterSnapshot, ContainerLogId, SettingsEvidence};
+use leeward_core::failure::{Failure, refused};
+use leeward_core::model::path::RepoPath;
+use leeward_core::redact::redact_quoted;
 use crate::state::files::{check_empty_folder, read};
-use crate::suggestion::{Flag, Hint, placeholder};
-use crate::system::atomic_file::{self, PendingFile, WriteMode};
+use leeward_core::suggestion::{Flag, Hint, placeholder};
+use leeward_adapters::system::atomic_file::{self, PendingFile, WriteMode};
 
 const INDEX_FILE: &str = "evidence.json";
 const OBJECTS_FILE: &str = "objects.json";

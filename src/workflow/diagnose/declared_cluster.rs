@@ -8,13 +8,13 @@ use jiff::Timestamp;
 use super::adviser::{Adviser, GitUse};
 use super::evidence::{self, FileEvidence};
 use super::{DiagnosisOptions, DiagnosisSubject, ProbeOptions, ProbeScope, SharedReads};
-use crate::diagnose::{Cause, diagnose};
-use crate::kubernetes::KubeOptions;
-use crate::model::cluster::Cluster;
-use crate::report::DiagnosisReport;
+use leeward_core::diagnose::{Cause, diagnose};
+use leeward_adapters::kubernetes::KubeOptions;
+use leeward_core::model::cluster::Cluster;
+use leeward_core::report::DiagnosisReport;
 use crate::state::RepositoryOptions;
 use crate::state::sites::ConnectedCluster;
-use crate::suggestion::{Arguments, Flag};
+use leeward_core::suggestion::{Arguments, Flag};
 
 /// A diagnosis from the objects and logs of a cluster, and from probes of its storages.
 pub(crate) struct ClusterDiagnosis<'a> {

@@ -10,13 +10,13 @@ use super::DiagnosisSubject;
 use super::defaults::find_failing_storage;
 use super::git_history::HistorySearch;
 use super::shared_reads::SharedReads;
-use crate::diagnose::{
+use leeward_core::diagnose::{
     DeclaredStorage, Diagnosis, Evidence, SettingsEvidence, StorageSettings, Suspect,
     is_same_server, live_storage_name, needs_git_history,
 };
-use crate::model::cluster::Cluster;
-use crate::model::setting::Setting;
-use crate::redact::redact_quoted;
+use leeward_core::model::cluster::Cluster;
+use leeward_core::model::setting::Setting;
+use leeward_core::redact::redact_quoted;
 use crate::state::deployment::ClusterSet;
 
 /// The time limit for the searches in Git's history together.

@@ -7,16 +7,16 @@
 use jiff::Timestamp;
 
 use super::DiagnosisSubject;
-use crate::diagnose::{Cause, Confidence, Diagnosis, Observed, ProbeSummary, Remedy};
-use crate::model::backup::Storage;
-use crate::model::cluster::Cluster;
-use crate::model::incident::Incident;
-use crate::model::location::is_recorded_endpoint;
-use crate::model::observed::BackupState;
-use crate::model::server_id::ServerMatch;
-use crate::model::target_entry::TargetType;
-use crate::plan::selection::storages_in_use;
-use crate::redact::Resolved;
+use leeward_core::diagnose::{Cause, Confidence, Diagnosis, Observed, ProbeSummary, Remedy};
+use leeward_core::model::backup::Storage;
+use leeward_core::model::cluster::Cluster;
+use leeward_core::model::incident::Incident;
+use leeward_core::model::location::is_recorded_endpoint;
+use leeward_core::model::observed::BackupState;
+use leeward_core::model::server_id::ServerMatch;
+use leeward_core::model::target_entry::TargetType;
+use leeward_core::plan::selection::storages_in_use;
+use leeward_core::redact::Resolved;
 use crate::state::deployment::ClusterSet;
 
 /// The results of the search for a recovery target that go into the report.

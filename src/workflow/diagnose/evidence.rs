@@ -10,15 +10,15 @@ use super::input::LogInput;
 use super::shared_reads::SharedReads;
 use super::stored_backups::StoredBackupCheck;
 use super::{DiagnosisOptions, DiagnosisSubject, ProbeOptions, ProbeScope, live, probe};
-use crate::diagnose::{
+use leeward_core::diagnose::{
     ClusterSnapshot, Evidence, Log, Observed, SettingsEvidence, failing_storage,
 };
-use crate::failure::{Failure, refused};
-use crate::kubernetes::KubeOptions;
-use crate::model::name::closest_name;
+use leeward_core::failure::{Failure, refused};
+use leeward_adapters::kubernetes::KubeOptions;
+use leeward_core::model::name::closest_name;
 use crate::state::sites::ConnectedCluster;
-use crate::suggestion::{ArgumentValue, Flag, Hint};
-use crate::threads::parallel;
+use leeward_core::suggestion::{ArgumentValue, Flag, Hint};
+use leeward_adapters::threads::parallel;
 use crate::workflow::shared::integrity::StorageSecrets;
 
 /// What log files and bundles contribute to a diagnosis.

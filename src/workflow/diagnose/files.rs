@@ -5,8 +5,8 @@ use super::bundle::{self, BundleWriter};
 use super::evidence::{FileEvidence, scan_logs};
 use super::input::LogInput;
 use super::{DiagnoseRequest, DiagnosisSubject};
-use crate::diagnose::{ClusterSnapshot, Observed, SettingsEvidence};
-use crate::failure::refused;
+use leeward_core::diagnose::{ClusterSnapshot, Observed, SettingsEvidence};
+use leeward_core::failure::refused;
 
 /// Reads the files, and adds the names that bundles record to `subject`.
 pub(super) fn open(

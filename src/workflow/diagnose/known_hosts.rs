@@ -2,8 +2,8 @@
 //! cause.
 
 use super::{DiagnoseRequest, DiagnosisSubject};
-use crate::diagnose::{Diagnosis, Evidence, Side, diagnose};
-use crate::model::backup::Storage;
+use leeward_core::diagnose::{Diagnosis, Evidence, Side, diagnose};
+use leeward_core::model::backup::Storage;
 use crate::state::Workspace;
 
 /// Diagnoses the evidence. Git is consulted only if log files blame a storage and the live storages

@@ -8,7 +8,7 @@ use std::io::Write as _;
 
 use anyhow::Context as _;
 
-use crate::diagnose::{Log, LogContext, Masker, Scanner};
+use leeward_core::diagnose::{Log, LogContext, Masker, Scanner};
 
 pub(super) struct LogSink {
     masker: Masker,

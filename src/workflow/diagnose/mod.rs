@@ -1,7 +1,7 @@
 //! Finds out why backups fail, and suggests the next command.
 //!
 //! This workflow collects evidence from log files, the live cluster and S3 probes, and
-//! [`crate::diagnose`] determines the cause. Git supplies the names that the user left out. The
+//! [`leeward_core::diagnose`] determines the cause. Git supplies the names that the user left out. The
 //! evidence can be saved to a folder, called a bundle. A bundle has to give the same report on
 //! every machine, so Git contributes only what the bundle records: the storage's settings and their
 //! history.
@@ -38,13 +38,13 @@ use std::time::Instant;
 
 use jiff::Timestamp;
 
-use crate::diagnose::Cause;
-use crate::failure::{Failure, external, usage};
-use crate::next_step::diagnose::{URL_PLACEHOLDER, diagnose_log_file};
-use crate::report::DiagnosisReport;
+use leeward_core::diagnose::Cause;
+use leeward_core::failure::{Failure, external, usage};
+use leeward_core::next_step::diagnose::{URL_PLACEHOLDER, diagnose_log_file};
+use leeward_core::report::DiagnosisReport;
 use crate::state::Workspace;
 use crate::state::sites::ConnectedCluster;
-use crate::suggestion::{Arguments, Flag, Hint, placeholder};
+use leeward_core::suggestion::{Arguments, Flag, Hint, placeholder};
 use adviser::{Adviser, GitUse};
 
 pub(crate) use all::AllOutcome;

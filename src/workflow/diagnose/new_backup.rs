@@ -3,13 +3,13 @@
 use serde_json::json;
 
 use super::DiagnosisOptions;
-use crate::diagnose::Observed;
-use crate::model::incident::{Incident, Stage};
-use crate::model::object::{BACKUP_KIND, PXC_GROUP};
-use crate::next_step::{BackupChoice, FlagOrder, Keys, Step, Verification};
+use leeward_core::diagnose::Observed;
+use leeward_core::model::incident::{Incident, Stage};
+use leeward_core::model::object::{BACKUP_KIND, PXC_GROUP};
+use leeward_core::next_step::{BackupChoice, FlagOrder, Keys, Step, Verification};
 use crate::state::Workspace;
 use crate::state::credentials_file::find_key_file;
-use crate::suggestion::{Arguments, Flag, SuggestedCommand, placeholder};
+use leeward_core::suggestion::{Arguments, Flag, SuggestedCommand, placeholder};
 
 /// Suggests `verify --test-backup` during an incident, and `kubectl create` otherwise.
 /// `context` is the kubeconfig context from which this run read the cluster.

@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::kubernetes::KubeOptions;
-use crate::model::port_forward::SiteAccess;
+use leeward_adapters::kubernetes::KubeOptions;
+use leeward_core::model::port_forward::SiteAccess;
 use crate::state::RepositoryOptions;
 use crate::state::credentials_file::CredentialsFile;
-use crate::suggestion::Arguments;
+use leeward_core::suggestion::Arguments;
 
 #[derive(Clone)]
 pub(crate) struct DiagnosisOptions {

@@ -7,10 +7,10 @@ use jiff::Timestamp;
 
 use super::probe::load_keys;
 use super::{DiagnosisOptions, ProbeScope, SharedReads};
-use crate::diagnose::Observed;
-use crate::integrity::CheckedBackups;
-use crate::kubernetes::KubeClient;
-use crate::model::cluster::ClusterId;
+use leeward_core::diagnose::Observed;
+use leeward_core::integrity::CheckedBackups;
+use leeward_adapters::kubernetes::KubeClient;
+use leeward_core::model::cluster::ClusterId;
 use crate::state::Workspace;
 use crate::state::sites::LiveCluster;
 use crate::workflow::shared::integrity::{

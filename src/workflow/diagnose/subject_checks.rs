@@ -7,12 +7,12 @@
 use std::collections::BTreeSet;
 
 use super::{DiagnoseRequest, DiagnosisSubject, ProbeScope};
-use crate::diagnose::{Diagnosis, Evidence, Remedy, is_probe};
-use crate::errors::to_failure;
-use crate::model::backup::Storage;
-use crate::next_step::diagnose::CLUSTER_PLACEHOLDER;
-use crate::redact::Resolved;
-use crate::report::{DiagnosisReport, abbreviate_list};
+use leeward_core::diagnose::{Diagnosis, Evidence, Remedy, is_probe};
+use leeward_adapters::errors::to_failure;
+use leeward_core::model::backup::Storage;
+use leeward_core::next_step::diagnose::CLUSTER_PLACEHOLDER;
+use leeward_core::redact::Resolved;
+use leeward_core::report::{DiagnosisReport, abbreviate_list};
 use crate::state::Workspace;
 use crate::state::deployment::ClusterSet;
 

@@ -6,15 +6,15 @@ use serde_json::Value;
 
 use super::namespace::{DrillNamespace, request_failure};
 use super::scope::Scope;
-use crate::drill::{
+use leeward_core::drill::{
     BackupAfterFailure, DeclaredSource, DrillObjects, DrillPlan, DrillSource, diagnose_restore,
 };
-use crate::errors::to_failure;
-use crate::failure::Failure;
-use crate::integrity::CheckedBackup;
-use crate::model::cluster::ClusterId;
-use crate::model::drill::DrillFailure;
-use crate::model::observed::{BackupObject, ClusterState};
+use leeward_adapters::errors::to_failure;
+use leeward_core::failure::Failure;
+use leeward_core::integrity::CheckedBackup;
+use leeward_core::model::cluster::ClusterId;
+use leeward_core::model::drill::DrillFailure;
+use leeward_core::model::observed::{BackupObject, ClusterState};
 use crate::state::deployment::{read_clusters, select_one_cluster};
 use crate::state::sites::ClusterStorages;
 use crate::workflow::shared::integrity::{BackupChecker, CheckOptions, StorageKeys};

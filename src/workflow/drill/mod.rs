@@ -1,7 +1,7 @@
 //! Takes the due steps of the restore drill on each site.
 //!
 //! `site` repeats three parts until it has to wait: `namespace` reads the objects,
-//! [`crate::drill::decide`] chooses a step, and `namespace` writes. `evidence` reads production and
+//! [`leeward_core::drill::decide`] chooses a step, and `namespace` writes. `evidence` reads production and
 //! its bucket for the steps that need them.
 
 mod evidence;
@@ -13,9 +13,9 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 
-use crate::report::drill::DrillReport;
+use leeward_core::report::drill::DrillReport;
 use crate::state::Workspace;
-use crate::threads::parallel;
+use leeward_adapters::threads::parallel;
 use scope::Scope;
 use site::SiteRun;
 

@@ -5,17 +5,17 @@ use serde_json::Value;
 use super::evidence::{DrilledCluster, StepError};
 use super::namespace::{DrillNamespace, request_failure};
 use super::scope::{Scope, Site};
-use crate::drill::{
+use leeward_core::drill::{
     Action, DrillObjects, Queue, Removal, Step, build_check_job, decide, hide_in_restore,
 };
-use crate::errors::to_failure;
-use crate::failure::{Failure, refused};
-use crate::model::cluster::ClusterId;
-use crate::model::drill::{DrillFailure, DrillRecords, NAME, ProvenRestore};
-use crate::model::live::ErrorReason;
-use crate::model::observed::Meta;
-use crate::report::drill::{ClusterDrill, DrillError, DrillState, RunningDrill, SiteDrill};
-use crate::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
+use leeward_adapters::errors::to_failure;
+use leeward_core::failure::{Failure, refused};
+use leeward_core::model::cluster::ClusterId;
+use leeward_core::model::drill::{DrillFailure, DrillRecords, NAME, ProvenRestore};
+use leeward_core::model::live::ErrorReason;
+use leeward_core::model::observed::Meta;
+use leeward_core::report::drill::{ClusterDrill, DrillError, DrillState, RunningDrill, SiteDrill};
+use leeward_core::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
 
 /// The most steps in one round. This ends the round if something keeps undoing its writes.
 const MAX_STEPS: usize = 20;

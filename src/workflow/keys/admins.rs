@@ -8,13 +8,13 @@ use std::path::Path;
 
 use super::scope::{KeyScope, backup_location};
 use super::selection::check_trust;
-use crate::failure::{Failure, refused};
-use crate::model::backup::Storage;
-use crate::model::location::Endpoint;
-use crate::s3::{S3Credentials, TlsTrust};
+use leeward_core::failure::{Failure, refused};
+use leeward_core::model::backup::Storage;
+use leeward_core::model::location::Endpoint;
+use leeward_adapters::s3::{S3Credentials, TlsTrust};
 use crate::state::deployment::ClusterSet;
 use crate::state::files;
-use crate::suggestion::{Flag, Hint, placeholder};
+use leeward_core::suggestion::{Flag, Hint, placeholder};
 
 /// Holds `SCHEME://USER:PASSWORD@HOST[:PORT]` for each server, separated by whitespace. So does each
 /// variable that adds `_` and a suffix to this name, because GitLab cannot mask whitespace.

@@ -12,12 +12,12 @@ use super::scope::KeyScope;
 use super::secrets::OldKeys;
 use super::settings::{KeyAction, KeySettings};
 use super::users::KeyUsers;
-use crate::failure::{Failure, external, refused};
-use crate::kubernetes::PortForwards;
-use crate::model::live::{ErrorReason, RequestError};
-use crate::s3::{MinioAdmin, S3Credentials, TlsTrust};
+use leeward_core::failure::{Failure, external, refused};
+use leeward_adapters::kubernetes::PortForwards;
+use leeward_core::model::live::{ErrorReason, RequestError};
+use leeward_adapters::s3::{MinioAdmin, S3Credentials, TlsTrust};
 use crate::state::Workspace;
-use crate::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
+use leeward_core::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
 
 /// The settings, and everything that both actions read before they contact the storage.
 pub(super) struct KeyContext<'a> {

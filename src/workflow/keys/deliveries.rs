@@ -2,8 +2,8 @@
 
 use super::context::KeyContext;
 use super::users::KeyUsers;
-use crate::keys::DeliveryPlanner;
-use crate::keys::delivery::Delivery;
+use leeward_core::keys::DeliveryPlanner;
+use leeward_core::keys::delivery::Delivery;
 
 impl KeyContext<'_> {
     /// Returns the commands or the advice for each Secret.

@@ -10,14 +10,14 @@ use base64::engine::general_purpose::STANDARD;
 use secrecy::ExposeSecret as _;
 use serde_json::{Value, json};
 
-use crate::failure::{Failure, external, refused};
-use crate::keys::delivery::{Encryption, KEY_FIELDS, SopsValue};
-use crate::kustomize::files::Files;
-use crate::model::path::RepoPath;
-use crate::redact::Redactor;
-use crate::s3::S3Credentials;
-use crate::system::atomic_file::{self, WriteMode};
-use crate::system::process::{self, ExitReason};
+use leeward_core::failure::{Failure, external, refused};
+use leeward_core::keys::delivery::{Encryption, KEY_FIELDS, SopsValue};
+use leeward_kustomize::files::Files;
+use leeward_core::model::path::RepoPath;
+use leeward_core::redact::Redactor;
+use leeward_adapters::s3::S3Credentials;
+use leeward_adapters::system::atomic_file::{self, WriteMode};
+use leeward_adapters::system::process::{self, ExitReason};
 use crate::workflow::recovery::EncryptedFile;
 
 const MAX_OUTPUT_BYTES: u64 = 4 * 1024 * 1024;

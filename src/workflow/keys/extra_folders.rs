@@ -13,14 +13,14 @@ use super::live::{DeployedCluster, DeployedClusters};
 use super::scope::{KeyScope, backup_location, storage_locations, target_storage};
 use super::secrets;
 use super::users::KeyUsers;
-use crate::failure::Failure;
-use crate::keys::ScopedCluster;
-use crate::model::backup::Storage;
-use crate::model::observed::BackupObject;
-use crate::model::target::Target;
-use crate::model::target_entry::TargetSyntax;
-use crate::s3::S3Location;
-use crate::verify::BackupDestination;
+use leeward_core::failure::Failure;
+use leeward_core::keys::ScopedCluster;
+use leeward_core::model::backup::Storage;
+use leeward_core::model::observed::BackupObject;
+use leeward_core::model::target::Target;
+use leeward_core::model::target_entry::TargetSyntax;
+use leeward_adapters::s3::S3Location;
+use leeward_core::verify::BackupDestination;
 
 /// Why a key needs a folder.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

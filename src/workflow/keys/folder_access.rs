@@ -6,10 +6,10 @@ use serde_json::Value;
 use super::KeyAction;
 use super::context::KeyContext;
 use super::extra_folders::{FolderPurpose, RequiredFolder};
-use crate::failure::external;
-use crate::model::live::RequestError;
-use crate::model::permission::Permission;
-use crate::s3::{
+use leeward_core::failure::external;
+use leeward_core::model::live::RequestError;
+use leeward_core::model::permission::Permission;
+use leeward_adapters::s3::{
     Bucket, PermissionReport, S3Credentials, S3Location, backup_policy, test_permissions_via,
 };
 

@@ -7,8 +7,8 @@ use std::path::Path;
 
 use secrecy::ExposeSecret as _;
 
-use crate::keys::delivery::KEY_FIELDS;
-use crate::s3::S3Credentials;
+use leeward_core::keys::delivery::KEY_FIELDS;
+use leeward_adapters::s3::S3Credentials;
 
 /// Checks that the printed commands would store exactly `keys`. The error says what to change in
 /// the file.

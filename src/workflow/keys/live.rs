@@ -12,19 +12,19 @@ use serde_json::Value;
 use super::KeySettings;
 use super::scope::KeyScope;
 use super::users::KeyUsers;
-use crate::errors::to_failure;
-use crate::failure::{Failure, external, refused};
-use crate::keys::{ScopedCluster, list_restore_secrets};
-use crate::kubernetes::{KubeOptions, ReadDetail, ReadRequest};
-use crate::model::backup::Storage;
-use crate::model::cluster::{Cluster, ClusterId};
-use crate::model::live::{ReadResult, RequestError};
-use crate::model::object::ObjectId;
-use crate::model::observed::{BackupObject, ClusterState, RestoreObject};
+use leeward_adapters::errors::to_failure;
+use leeward_core::failure::{Failure, external, refused};
+use leeward_core::keys::{ScopedCluster, list_restore_secrets};
+use leeward_adapters::kubernetes::{KubeOptions, ReadDetail, ReadRequest};
+use leeward_core::model::backup::Storage;
+use leeward_core::model::cluster::{Cluster, ClusterId};
+use leeward_core::model::live::{ReadResult, RequestError};
+use leeward_core::model::object::ObjectId;
+use leeward_core::model::observed::{BackupObject, ClusterState, RestoreObject};
 use crate::state::Declared;
 use crate::state::Workspace;
 use crate::state::sites::{Connection, LiveCluster, check_identity, cluster_lookup};
-use crate::suggestion::{Flag, Hint, placeholder};
+use leeward_core::suggestion::{Flag, Hint, placeholder};
 
 /// One deployment of a cluster that Git declares.
 pub(super) struct DeployedCluster {

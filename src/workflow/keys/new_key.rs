@@ -4,8 +4,8 @@ use jiff::tz::TimeZone;
 
 use super::context::KeyContext;
 use super::folder_access::{FolderTest, PolicyKind, list_locations};
-use crate::model::live::RequestError;
-use crate::s3::S3Credentials;
+use leeward_core::model::live::RequestError;
+use leeward_adapters::s3::S3Credentials;
 
 impl KeyContext<'_> {
     /// Registers a key on the server, with a policy for the folders that it needs.

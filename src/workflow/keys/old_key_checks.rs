@@ -10,14 +10,14 @@ use super::context::KeyContext;
 use super::live::DeployedCluster;
 use super::secrets::{contains_key, is_inexact_copy};
 use super::users::KeyUsers;
-use crate::discovery::SecretLookup;
-use crate::failure::{Failure, external, refused};
-use crate::keys::{ScopedCluster, check_backups, check_collector, check_restores};
-use crate::kubernetes::ListRequest;
-use crate::model::cluster::ClusterId;
-use crate::model::live::RequestError;
-use crate::redact::Resolved;
-use crate::s3::S3Credentials;
+use leeward_core::discovery::SecretLookup;
+use leeward_core::failure::{Failure, external, refused};
+use leeward_core::keys::{ScopedCluster, check_backups, check_collector, check_restores};
+use leeward_adapters::kubernetes::ListRequest;
+use leeward_core::model::cluster::ClusterId;
+use leeward_core::model::live::RequestError;
+use leeward_core::redact::Resolved;
+use leeward_adapters::s3::S3Credentials;
 
 impl KeyContext<'_> {
     /// Checks that no cluster uses an old key. Returns `NAMESPACE/NAME` of each Secret that was

@@ -10,10 +10,10 @@ use super::context::KeyContext;
 use super::live::DeployedClusters;
 use super::secrets::contains_key;
 use super::users::may_be_minio;
-use crate::failure::{Failure, refused};
-use crate::model::backup::Storage;
-use crate::model::cluster::Cluster;
-use crate::redact::Resolved;
+use leeward_core::failure::{Failure, refused};
+use leeward_core::model::backup::Storage;
+use leeward_core::model::cluster::Cluster;
+use leeward_core::redact::Resolved;
 use crate::state::Workspace;
 
 impl KeyContext<'_> {

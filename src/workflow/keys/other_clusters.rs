@@ -4,10 +4,10 @@
 //! Application or Flux Kustomization that deploys it. This module covers the clusters in roots
 //! without an owner, those that a second owner installs again, and those from Helm or templates.
 
-use crate::builder::Builder;
-use crate::discovery::{Inventory, Root};
-use crate::keys::{OtherCluster, SecretReach};
-use crate::model::cluster::Cluster;
+use leeward_adapters::builder::Builder;
+use leeward_core::discovery::{Inventory, Root};
+use leeward_core::keys::{OtherCluster, SecretReach};
+use leeward_core::model::cluster::Cluster;
 use crate::state::Deployment;
 
 pub(super) fn find_other_clusters(

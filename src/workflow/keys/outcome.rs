@@ -1,7 +1,7 @@
 //! The result of providing or revoking a key.
 
-use crate::failure::{Failure, external, refused};
-use crate::report::KeyReport;
+use leeward_core::failure::{Failure, external, refused};
+use leeward_core::report::KeyReport;
 use crate::workflow::recovery::RecoveryOutcome;
 
 pub(crate) struct KeyOutcome {

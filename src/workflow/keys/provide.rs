@@ -13,12 +13,12 @@ use super::context::KeyContext;
 use super::folder_access::{FolderTest, MISSING_BUCKET, PolicyKind};
 use super::users::KeyUsers;
 use super::{KeyOutcome, KeyRequest, key_file, key_file_format, random_key, secrets};
-use crate::failure::{Failure, external, refused};
-use crate::git::Repository;
-use crate::model::live::ErrorReason;
-use crate::report::KeyOperation;
-use crate::s3::{MinioAdmin, S3Credentials};
-use crate::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
+use leeward_core::failure::{Failure, external, refused};
+use leeward_adapters::git::Repository;
+use leeward_core::model::live::ErrorReason;
+use leeward_core::report::KeyOperation;
+use leeward_adapters::s3::{MinioAdmin, S3Credentials};
+use leeward_core::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
 
 /// The S3 error code for an unknown access key.
 const UNKNOWN_KEY: &str = "InvalidAccessKeyId";

@@ -4,8 +4,8 @@ use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use secrecy::ExposeSecret as _;
 
-use crate::failure::{Failure, external};
-use crate::s3::{MinioAdmin, S3Credentials};
+use leeward_core::failure::{Failure, external};
+use leeward_adapters::s3::{MinioAdmin, S3Credentials};
 
 const ACCESS_KEY_PREFIX: &str = "leeward";
 

@@ -5,10 +5,10 @@ use jiff::Timestamp;
 
 use super::rotation::Rotation;
 use super::{KeyReplacement, KeyUsers, admins, random_key};
-use crate::errors::to_failure;
-use crate::model::live::ErrorReason;
-use crate::readiness::KeyRehearsal;
-use crate::s3::{MinioAdmin, S3Credentials};
+use leeward_adapters::errors::to_failure;
+use leeward_core::model::live::ErrorReason;
+use leeward_core::readiness::KeyRehearsal;
+use leeward_adapters::s3::{MinioAdmin, S3Credentials};
 use crate::state::Workspace;
 
 impl KeyReplacement {

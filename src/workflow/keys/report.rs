@@ -3,10 +3,10 @@
 use super::context::KeyContext;
 use super::folder_access::FolderTest;
 use super::{KeyRequest, KeyStorage, key_file};
-use crate::model::server_id::SiteId;
-use crate::next_step::key::{KeyPurpose, WorkingKey};
-use crate::report::{KeyCall, KeyFolder, KeyOperation, KeyReport};
-use crate::suggestion::{Flag, SuggestedCommand, placeholder};
+use leeward_core::model::server_id::SiteId;
+use leeward_core::next_step::key::{KeyPurpose, WorkingKey};
+use leeward_core::report::{KeyCall, KeyFolder, KeyOperation, KeyReport};
+use leeward_core::suggestion::{Flag, SuggestedCommand, placeholder};
 
 impl KeyContext<'_> {
     pub(super) fn build_report(&self, operation: KeyOperation, tests: &[FolderTest]) -> KeyReport {

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use super::{KeySettings, RotationOptions};
-use crate::suggestion::{Arguments, Subcommand, SuggestedCommand};
+use leeward_core::suggestion::{Arguments, Subcommand, SuggestedCommand};
 
 pub(crate) struct KeyRequest {
     pub(crate) settings: KeySettings,

@@ -9,11 +9,11 @@ use secrecy::SecretString;
 use super::context::KeyContext;
 use super::users::KeyUsers;
 use super::{KeyRequest, key_file, secrets};
-use crate::failure::{Failure, external, refused};
-use crate::report::{KeyOperation, KeyReport};
-use crate::s3::{Account, S3Credentials, is_access_key_rejected_via};
+use leeward_core::failure::{Failure, external, refused};
+use leeward_core::report::{KeyOperation, KeyReport};
+use leeward_adapters::s3::{Account, S3Credentials, is_access_key_rejected_via};
 use crate::state::Workspace;
-use crate::suggestion::{Flag, Subcommand, SuggestedCommand};
+use leeward_core::suggestion::{Flag, Subcommand, SuggestedCommand};
 
 const USER_DISABLED_WARNING: &str = "the old key was a MinIO user, and the whole user is disabled, for every bucket. Other programs that \
     use it are locked out too. To undo: mc admin user enable ALIAS USER";

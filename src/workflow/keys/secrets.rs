@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use super::key_file::OLD_KEY_VARIABLE;
 use super::live::DeployedClusters;
-use crate::s3::S3Credentials;
+use leeward_adapters::s3::S3Credentials;
 
 /// `S3Credentials::from_secret` takes a label for its errors, which this module discards.
 const NO_ORIGIN: &str = "";

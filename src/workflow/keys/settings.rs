@@ -3,12 +3,12 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use crate::forge::ForgeKind;
-use crate::git::Signing;
-use crate::kubernetes::KubeOptions;
-use crate::model::cluster::ClusterId;
-use crate::model::config::Config;
-use crate::report::DiagnosisReport;
+use leeward_adapters::forge::ForgeKind;
+use leeward_adapters::git::Signing;
+use leeward_adapters::kubernetes::KubeOptions;
+use leeward_core::model::cluster::ClusterId;
+use leeward_core::model::config::Config;
+use leeward_core::report::DiagnosisReport;
 use crate::state::sites::access_for;
 use crate::state::{BuildOptions, RepositoryOptions};
 

@@ -5,9 +5,9 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::KeySettings;
-use crate::failure::Failure;
-use crate::keys::count_deployments;
-use crate::model::cluster::{Cluster, ClusterId};
+use leeward_core::failure::Failure;
+use leeward_core::keys::count_deployments;
+use leeward_core::model::cluster::{Cluster, ClusterId};
 use crate::state::Workspace;
 use crate::state::deployment::ClusterSet;
 

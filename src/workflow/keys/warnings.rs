@@ -2,10 +2,10 @@
 
 use super::context::KeyContext;
 use super::key_file::{self, OLD_KEY_VARIABLE};
-use crate::keys::TargetSecret;
-use crate::redact::Resolved;
-use crate::report::abbreviate_list;
-use crate::s3::S3Credentials;
+use leeward_core::keys::TargetSecret;
+use leeward_core::redact::Resolved;
+use leeward_core::report::abbreviate_list;
+use leeward_adapters::s3::S3Credentials;
 
 impl KeyContext<'_> {
     pub(super) fn list_warnings(&self) -> Vec<String> {

@@ -8,31 +8,29 @@ use std::path::{Path, PathBuf};
 use anyhow::Context as _;
 use jiff::Timestamp;
 
-use crate::failure::{FailureKind, kind_of};
-use crate::model::finding::{Finding, ids};
+use leeward_core::failure::{FailureKind, kind_of};
+use leeward_core::model::finding::{Finding, ids};
 use crate::state::config::{ConfigFile, uncommitted_config};
 use crate::state::files::check_empty_folder;
 use crate::state::{Deployment, Workspace};
-use crate::suggestion::{Flag, Hint, placeholder};
-use crate::system::atomic_file::{self, WriteMode};
+use leeward_core::suggestion::{Flag, Hint, placeholder};
+use leeward_adapters::system::atomic_file::{self, WriteMode};
 use crate::workflow::recovery::{
     DirectOptions, ManualOptions, ProvenChanges, RecoveryOutcome, RecoveryRequest, build_report,
     command_after_merge, failure_if_refused, plan_manual_change, plan_recovery,
 };
 
-#[expect(deprecated, reason = "this is the released path")]
-pub use crate::compat::plan as run;
 
-pub struct PlanRequest {
-    pub recovery: RecoveryRequest,
+pub(crate) struct PlanRequest {
+    pub(crate) recovery: RecoveryRequest,
     /// An empty or new folder for the new and edited files.
-    pub output_folder: Option<PathBuf>,
+    pub(crate) output_folder: Option<PathBuf>,
     /// Whether to add a script that makes the change with `kubectl` instead of Git.
-    pub direct_script: bool,
+    pub(crate) direct_script: bool,
     /// Whether to plan from the live clusters, for a change by hand.
-    pub is_manual: bool,
+    pub(crate) is_manual: bool,
     /// For that script, the context of controllers that deploy to another API server.
-    pub controller_context: Option<String>,
+    pub(crate) controller_context: Option<String>,
 }
 
 pub(crate) fn execute(

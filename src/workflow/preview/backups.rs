@@ -5,18 +5,18 @@ use std::cell::OnceCell;
 use std::collections::BTreeMap;
 
 use super::source::LiveSource;
-use crate::backup_review::{BeforeAndAfter, ClusterChange, Neighbours, OperatorInUse};
-use crate::errors::error_messages;
-use crate::kubernetes::ListRequest;
-use crate::model::cluster::Cluster;
-use crate::model::finding::{Finding, ids};
-use crate::model::incident::Incident;
-use crate::model::live::RequestError;
-use crate::model::object::{BACKUP_KIND, PXC_GROUP};
-use crate::model::observed::BackupObject;
-use crate::model::version::Version;
+use leeward_core::backup_review::{BeforeAndAfter, ClusterChange, Neighbours, OperatorInUse};
+use leeward_adapters::errors::error_messages;
+use leeward_adapters::kubernetes::ListRequest;
+use leeward_core::model::cluster::Cluster;
+use leeward_core::model::finding::{Finding, ids};
+use leeward_core::model::incident::Incident;
+use leeward_core::model::live::RequestError;
+use leeward_core::model::object::{BACKUP_KIND, PXC_GROUP};
+use leeward_core::model::observed::BackupObject;
+use leeward_core::model::version::Version;
 use crate::state::Deployment;
-use crate::version_check::Crds;
+use leeward_core::version_check::Crds;
 
 type BackupList = Result<Vec<BackupObject>, RequestError>;
 

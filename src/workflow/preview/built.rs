@@ -6,16 +6,16 @@ use serde_json::Value;
 use super::source::assumed_scope;
 use super::units::{Certainty, Unit};
 use super::unowned::unknown_effect_warning;
-use crate::discovery::Root;
-use crate::errors::error_messages;
-use crate::failure::{Failure, hint_of, kind_of};
-use crate::model::cluster::Cluster;
-use crate::model::finding::{Finding, ids};
-use crate::model::name::parse_object_name;
-use crate::model::object::ObjectId;
-use crate::model::path::RepoPath;
-use crate::preview::changed_roots::{ChangedRoot, SiteMarks};
-use crate::preview::{self, ReleaseChange, RootChange};
+use leeward_core::discovery::Root;
+use leeward_adapters::errors::error_messages;
+use leeward_core::failure::{Failure, hint_of, kind_of};
+use leeward_core::model::cluster::Cluster;
+use leeward_core::model::finding::{Finding, ids};
+use leeward_core::model::name::parse_object_name;
+use leeward_core::model::object::ObjectId;
+use leeward_core::model::path::RepoPath;
+use leeward_core::preview::changed_roots::{ChangedRoot, SiteMarks};
+use leeward_core::preview::{self, ReleaseChange, RootChange};
 
 /// The roots that change, with their objects in both revisions.
 #[derive(Default)]

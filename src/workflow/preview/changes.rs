@@ -14,25 +14,25 @@ use super::revisions::{MergeObstacle, Revisions, check_newer_base, read_head_con
 use super::side::{RootBuild, Side};
 use super::units::{Certainty, RootOwners, Unit, list_units};
 use super::unowned::{UnownedChanges, warn_about_secret_variables};
-use crate::backup_review::warn_about_unmanaged_clusters;
-use crate::builder::Builder;
-use crate::discovery::{LiveApplications, Owner, Root, Stranding, UnsettledSet};
-use crate::errors::error_messages;
-use crate::failure::refused;
-use crate::git::Base;
-use crate::kustomize::restrict::Restrictor;
-use crate::model::finding::{Finding, ids};
-use crate::model::live::LiveData;
-use crate::model::object::PXC_GROUP;
-use crate::model::path::RepoPath;
-use crate::preview::changed_roots::{
+use leeward_core::backup_review::warn_about_unmanaged_clusters;
+use leeward_adapters::builder::Builder;
+use leeward_core::discovery::{LiveApplications, Owner, Root, Stranding, UnsettledSet};
+use leeward_adapters::errors::error_messages;
+use leeward_core::failure::refused;
+use leeward_adapters::git::Base;
+use leeward_kustomize::restrict::Restrictor;
+use leeward_core::model::finding::{Finding, ids};
+use leeward_core::model::live::LiveData;
+use leeward_core::model::object::PXC_GROUP;
+use leeward_core::model::path::RepoPath;
+use leeward_core::preview::changed_roots::{
     ChangedRoot, SiteMarks, check_deleted_owners, check_generated_applications, check_owner_pairs,
     check_recreated_applications, check_unsettled_sets, find_new_root, is_touched,
     join_moved_releases, list_unread_files, parse_paths, undeployed_files_note,
 };
-use crate::preview::{self, PredictedCluster, ReleaseChange, RootChange};
+use leeward_core::preview::{self, PredictedCluster, ReleaseChange, RootChange};
 use crate::state::Workspace;
-use crate::threads::parallel;
+use leeward_adapters::threads::parallel;
 
 /// The roots that change, before they are built.
 pub(super) struct DiscoveredChanges {

@@ -10,14 +10,14 @@ use std::path::{Path, PathBuf};
 use anyhow::Context as _;
 use serde_json::Value;
 
-use crate::failure::{Failure, refused};
-use crate::model::live::{ErrorReason, ReadResult, RequestError};
-use crate::model::object::{Object, ObjectId, PXC_GROUP, UnversionedKey};
-use crate::model::shell::kubectl_command_for;
-use crate::model::yaml;
-use crate::redact::secret_filter;
+use leeward_core::failure::{Failure, refused};
+use leeward_core::model::live::{ErrorReason, ReadResult, RequestError};
+use leeward_core::model::object::{Object, ObjectId, PXC_GROUP, UnversionedKey};
+use leeward_core::model::shell::kubectl_command_for;
+use leeward_core::model::yaml;
+use leeward_core::redact::secret_filter;
 use crate::state::files::{decode_text, read_text};
-use crate::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
+use leeward_core::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
 
 const MAX_FILE_MIB: u64 = 256;
 const MAX_FILE_BYTES: u64 = MAX_FILE_MIB * 1024 * 1024;

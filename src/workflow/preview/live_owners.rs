@@ -7,16 +7,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::LiveOptions;
 use super::source::LiveSource;
-use crate::discovery::{LiveApplications, UnsettledSet};
-use crate::errors::to_external_failure;
-use crate::failure::Failure;
-use crate::kubernetes::ReadDetail;
-use crate::model::config::Config;
-use crate::model::finding::{Finding, ids};
-use crate::model::live::ReadResult;
-use crate::model::object::ObjectId;
-use crate::preview::changed_roots::ChangedRoot;
-use crate::threads::parallel;
+use leeward_core::discovery::{LiveApplications, UnsettledSet};
+use leeward_adapters::errors::to_external_failure;
+use leeward_core::failure::Failure;
+use leeward_adapters::kubernetes::ReadDetail;
+use leeward_core::model::config::Config;
+use leeward_core::model::finding::{Finding, ids};
+use leeward_core::model::live::ReadResult;
+use leeward_core::model::object::ObjectId;
+use leeward_core::preview::changed_roots::ChangedRoot;
+use leeward_adapters::threads::parallel;
 
 /// The generated Applications of all sites.
 #[derive(Default)]

@@ -13,29 +13,29 @@ use super::backups::BackupReader;
 use super::restores::RestoreReader;
 use super::source::{LiveSource, SchemaDocuments};
 use super::{LiveOptions, SecretAccess};
-use crate::backup_review::{ClusterChange, ReviewFacts};
-use crate::integrity::RestoreVersions;
-use crate::kubernetes::{DryRunRequest, ReadDetail};
-use crate::model::cluster::ClusterId;
-use crate::model::finding::{Finding, ids};
-use crate::model::live::{ErrorReason, LiveData, ReadResult, RequestError, ResourceScope};
-use crate::model::object::{Object, ObjectId, PXC_GROUP};
-use crate::model::version::Version;
-use crate::preview::DeclaredSecrets;
-use crate::preview::changed_roots::{
+use leeward_core::backup_review::{ClusterChange, ReviewFacts};
+use leeward_core::integrity::RestoreVersions;
+use leeward_adapters::kubernetes::{DryRunRequest, ReadDetail};
+use leeward_core::model::cluster::ClusterId;
+use leeward_core::model::finding::{Finding, ids};
+use leeward_core::model::live::{ErrorReason, LiveData, ReadResult, RequestError, ResourceScope};
+use leeward_core::model::object::{Object, ObjectId, PXC_GROUP};
+use leeward_core::model::version::Version;
+use leeward_core::preview::DeclaredSecrets;
+use leeward_core::preview::changed_roots::{
     ChangedRoot, SiteMarks, add_handover_warnings, note_owner_of_shared_root,
     remove_roots_of_other_sites,
 };
-use crate::preview::restore::PendingRestore;
-use crate::preview::schema::{KindSchema, spelling};
-use crate::preview::{
+use leeward_core::preview::restore::PendingRestore;
+use leeward_core::preview::schema::{KindSchema, spelling};
+use leeward_core::preview::{
     self, ApplyMethod, MergeTarget, PreviewOptions, ReleaseChange, RootChange, RootController,
     RootPreview, SecretReading, SharedPreviewData, preview_among,
 };
 use crate::state::Deployment;
-use crate::suggestion::{Arguments, Flag, Hint};
-use crate::threads::parallel;
-use crate::version_check::Crds;
+use leeward_core::suggestion::{Arguments, Flag, Hint};
+use leeward_adapters::threads::parallel;
+use leeward_core::version_check::Crds;
 
 pub(super) struct LiveReader {
     pub(super) source: LiveSource,

@@ -2,7 +2,7 @@
 //! cluster.
 //!
 //! The workflow finds the roots (deployed folders) that differ between the base and head revisions,
-//! builds both versions, and reads the live objects. [`crate::preview`] then computes the
+//! builds both versions, and reads the live objects. [`leeward_core::preview`] then computes the
 //! prediction.
 
 mod backups;
@@ -22,21 +22,19 @@ mod units;
 mod unowned;
 mod variables;
 
-#[expect(deprecated, reason = "this is the released path")]
-pub use crate::compat::preview as run;
 
-pub use request::{LiveOptions, PreviewRequest, SecretAccess};
+pub(crate) use request::{LiveOptions, PreviewRequest, SecretAccess};
 
 use jiff::Timestamp;
 
-use crate::discovery::LiveApplications;
-use crate::failure::{Failure, refused};
-use crate::fleet::Fleet;
-use crate::git::{Base, BaseBranch};
-use crate::model::config::Config;
-use crate::preview::MergeTarget;
-use crate::preview::changed_roots::select_clusters;
-use crate::report::{NamedCommit, PreviewReport, PreviewSummary};
+use leeward_core::discovery::LiveApplications;
+use leeward_core::failure::{Failure, refused};
+use leeward_core::fleet::Fleet;
+use leeward_adapters::git::{Base, BaseBranch};
+use leeward_core::model::config::Config;
+use leeward_core::preview::MergeTarget;
+use leeward_core::preview::changed_roots::select_clusters;
+use leeward_core::report::{NamedCommit, PreviewReport, PreviewSummary};
 use crate::state::Workspace;
 use crate::state::config::config_or_warning;
 use crate::workflow::shared::root_contexts;
@@ -49,19 +47,19 @@ use restores::RestoreReader;
 use revisions::{Revisions, conflict_warning, find_conflict, resolve_revisions};
 use sites::SitePreviewer;
 
-pub struct PreviewOutcome {
-    pub report: PreviewReport,
+pub(crate) struct PreviewOutcome {
+    pub(crate) report: PreviewReport,
     /// The reason why the report is partial: a site could not be read, or a root could not be
     /// built.
-    pub failure: Option<Failure>,
+    pub(crate) failure: Option<Failure>,
     /// Notes about the kustomize implementation that built the roots.
-    pub notes: Vec<String>,
+    pub(crate) notes: Vec<String>,
 }
 
 impl PreviewOutcome {
     /// Returns the exit code for the first of these that applies: a live object could not be read,
     /// the report is partial, the report has differences.
-    pub fn exit_code(&self) -> u8 {
+    pub(crate) fn exit_code(&self) -> u8 {
         let has_failed_read = PreviewSummary::from_roots(&self.report.roots).has_failed_read;
         match &self.failure {
             Some(failure) if !has_failed_read => failure.kind.exit_code(),

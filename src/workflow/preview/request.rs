@@ -2,41 +2,41 @@
 
 use std::path::PathBuf;
 
-use crate::kubernetes::KubeOptions;
-use crate::kustomize::restrict::Restrictor;
-use crate::preview::ApplyMethod;
+use leeward_adapters::kubernetes::KubeOptions;
+use leeward_kustomize::restrict::Restrictor;
+use leeward_core::preview::ApplyMethod;
 use crate::state::{BuildOptions, RepositoryOptions};
 
 #[derive(Debug, Clone)]
-pub struct PreviewRequest {
+pub(crate) struct PreviewRequest {
     /// The repository, and the branch that the change would be merged into.
-    pub repository: RepositoryOptions,
+    pub(crate) repository: RepositoryOptions,
     /// The revision with the change. `None` selects the checked-out one.
-    pub head: Option<String>,
+    pub(crate) head: Option<String>,
     /// The database clusters to preview. If empty, everything that changes is previewed.
-    pub clusters: Vec<String>,
+    pub(crate) clusters: Vec<String>,
     /// Overrides the load restrictor that each root's controller uses.
-    pub restrictor: Option<Restrictor>,
-    pub build: BuildOptions,
-    pub live: LiveOptions,
+    pub(crate) restrictor: Option<Restrictor>,
+    pub(crate) build: BuildOptions,
+    pub(crate) live: LiveOptions,
 }
 
 /// How the live objects are read.
 #[derive(Debug, Clone, Default)]
-pub struct LiveOptions {
+pub(crate) struct LiveOptions {
     /// Whether to read no live objects, and show only the difference in Git.
-    pub is_git_only: bool,
+    pub(crate) is_git_only: bool,
     /// Saved `kubectl get` output to read instead of an API server.
-    pub files: Vec<PathBuf>,
+    pub(crate) files: Vec<PathBuf>,
     /// The API server. If this has no context, the contexts in `leeward.yaml` apply.
-    pub access: KubeOptions,
+    pub(crate) access: KubeOptions,
     /// Overrides the detected controller.
-    pub controller: Option<ApplyMethod>,
+    pub(crate) controller: Option<ApplyMethod>,
     /// Whether to check the prediction against a server-side dry run.
-    pub server_dry_run: bool,
-    pub secrets: SecretAccess,
+    pub(crate) server_dry_run: bool,
+    pub(crate) secrets: SecretAccess,
     /// Selects the built-in schemas if the API server serves none. The default is `spec.crVersion`.
-    pub operator_version: Option<String>,
+    pub(crate) operator_version: Option<String>,
 }
 
 impl LiveOptions {
@@ -47,7 +47,7 @@ impl LiveOptions {
 
 /// How much of each Secret a preview may read.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum SecretAccess {
+pub(crate) enum SecretAccess {
     #[default]
     None,
     Metadata,

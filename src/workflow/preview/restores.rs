@@ -8,23 +8,23 @@ use jiff::Timestamp;
 
 use super::source::LiveSource;
 use super::{LiveOptions, SecretAccess};
-use crate::discovery::Root;
-use crate::integrity::{RestoreVersions, operator_image_version};
-use crate::kubernetes::{KubeClient, ListRequest};
-use crate::model::backup::{BackupSpec, PitrSpec, Storage};
-use crate::model::cluster::{Cluster, ClusterId};
-use crate::model::live::{ErrorReason, LiveData, RequestError};
-use crate::model::object::{Object, ObjectId, PXC_GROUP, RESTORE_KIND};
-use crate::model::path::RepoPath;
-use crate::model::version::Version;
-use crate::preview::restore::{
+use leeward_core::discovery::Root;
+use leeward_core::integrity::{RestoreVersions, operator_image_version};
+use leeward_adapters::kubernetes::{KubeClient, ListRequest};
+use leeward_core::model::backup::{BackupSpec, PitrSpec, Storage};
+use leeward_core::model::cluster::{Cluster, ClusterId};
+use leeward_core::model::live::{ErrorReason, LiveData, RequestError};
+use leeward_core::model::object::{Object, ObjectId, PXC_GROUP, RESTORE_KIND};
+use leeward_core::model::path::RepoPath;
+use leeward_core::model::version::Version;
+use leeward_core::preview::restore::{
     BackupLocation, BucketEvidence, DeclaredCluster, KnownCluster, PendingRestore, RestoreEvidence,
 };
 use crate::state::Deployment;
 use crate::state::ProbeCache;
 use crate::state::sites::ClusterStorages;
-use crate::suggestion::{Flag, Hint};
-use crate::version_check::Crds;
+use leeward_core::suggestion::{Flag, Hint};
+use leeward_core::version_check::Crds;
 use crate::workflow::shared::integrity::{
     BackupChecker, CheckOptions, StorageKeys, list_operator_pods,
 };

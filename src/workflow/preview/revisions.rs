@@ -3,18 +3,18 @@
 use std::collections::BTreeSet;
 
 use super::PreviewRequest;
-use crate::errors::to_failure;
-use crate::failure::{Failure, refused};
-use crate::git::{Base, MergeResult, Repository, Tree};
-use crate::kustomize::restrict::Restrictor;
-use crate::model::config::LoadRestrictor;
-use crate::model::finding::{Finding, ids};
-use crate::model::name::abbreviate_list;
-use crate::model::path::RepoPath;
-use crate::preview::changed_roots::is_touched;
-use crate::redact::redact_url_credentials;
+use leeward_adapters::errors::to_failure;
+use leeward_core::failure::{Failure, refused};
+use leeward_adapters::git::{Base, MergeResult, Repository, Tree};
+use leeward_kustomize::restrict::Restrictor;
+use leeward_core::model::config::LoadRestrictor;
+use leeward_core::model::finding::{Finding, ids};
+use leeward_core::model::name::abbreviate_list;
+use leeward_core::model::path::RepoPath;
+use leeward_core::preview::changed_roots::is_touched;
+use leeward_core::redact::redact_url_credentials;
 use crate::state::config::read_committed_config;
-use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
+use leeward_core::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
 
 pub(super) struct Revisions {
     /// The state before the change: the tip of the base branch.

@@ -9,18 +9,18 @@ use std::sync::Arc;
 
 use memchr::memmem;
 
-use crate::builder::{BuildOutput, Builder};
-use crate::discovery::kustomization::find_in_folder;
-use crate::discovery::{
+use leeward_adapters::builder::{BuildOutput, Builder};
+use leeward_core::discovery::kustomization::find_in_folder;
+use leeward_core::discovery::{
     self, BuildSettings, Deployers, Root, SiteOwner, UnmanagedCluster, UnownedFile,
 };
-use crate::failure::{FailureKind, kind_of, refused};
-use crate::git::Tree;
-use crate::kustomize::files::{Entry, Files as _};
-use crate::kustomize::restrict::Restrictor;
-use crate::model::cluster::Cluster;
-use crate::model::object::{Object, PXC_KIND};
-use crate::model::path::RepoPath;
+use leeward_core::failure::{FailureKind, kind_of, refused};
+use leeward_adapters::git::Tree;
+use leeward_kustomize::files::{Entry, Files as _};
+use leeward_kustomize::restrict::Restrictor;
+use leeward_core::model::cluster::Cluster;
+use leeward_core::model::object::{Object, PXC_KIND};
+use leeward_core::model::path::RepoPath;
 use crate::state::Deployment;
 use crate::state::deployment::{apply_flux_changes, build_manifests, read_clusters};
 

@@ -9,16 +9,16 @@ use super::live_owners::LiveOwners;
 use super::live_reader::{LiveReader, Prefetch};
 use super::restores::RestoreReader;
 use super::source::LiveSource;
-use crate::errors;
-use crate::failure::{Failure, external};
-use crate::fleet::{Fleet, IdentityMismatch};
-use crate::model::cluster::ClusterId;
-use crate::model::finding::{Finding, ids};
-use crate::model::path::RepoPath;
-use crate::preview::changed_roots::{ChangedRoot, SiteMarks};
-use crate::preview::{MergeTarget, RootPreview};
+use leeward_adapters::errors;
+use leeward_core::failure::{Failure, external};
+use leeward_core::fleet::{Fleet, IdentityMismatch};
+use leeward_core::model::cluster::ClusterId;
+use leeward_core::model::finding::{Finding, ids};
+use leeward_core::model::path::RepoPath;
+use leeward_core::preview::changed_roots::{ChangedRoot, SiteMarks};
+use leeward_core::preview::{MergeTarget, RootPreview};
 use crate::state::sites;
-use crate::suggestion::{Arguments, Flag, Hint, placeholder};
+use leeward_core::suggestion::{Arguments, Flag, Hint, placeholder};
 use crate::workflow::shared::root_contexts::RootContext;
 
 /// The previews from all sites.

@@ -6,10 +6,10 @@ use serde_json::Value;
 
 use super::LiveOptions;
 use super::live_files::LiveFiles;
-use crate::kubernetes::{DryRunRequest, ReadDetail, ReadRequest};
-use crate::kustomize::Gvk;
-use crate::model::live::{ErrorReason, ReadResult, RequestError, ResourceScope};
-use crate::model::object::ObjectId;
+use leeward_adapters::kubernetes::{DryRunRequest, ReadDetail, ReadRequest};
+use leeward_kustomize::Gvk;
+use leeward_core::model::live::{ErrorReason, ReadResult, RequestError, ResourceScope};
+use leeward_core::model::object::ObjectId;
 use crate::state::Sites;
 use crate::state::sites::Connection;
 

@@ -4,11 +4,11 @@
 use std::collections::BTreeSet;
 
 use super::side::Side;
-use crate::builder::Builder;
-use crate::discovery::{Owner, Root, SiteOwner, Stranding};
-use crate::failure::{FailureKind, kind_of};
-use crate::model::path::RepoPath;
-use crate::preview::changed_roots::{OwnerPair, pair_owners};
+use leeward_adapters::builder::Builder;
+use leeward_core::discovery::{Owner, Root, SiteOwner, Stranding};
+use leeward_core::failure::{FailureKind, kind_of};
+use leeward_core::model::path::RepoPath;
+use leeward_core::preview::changed_roots::{OwnerPair, pair_owners};
 
 /// How well it is known that a root is deployed.
 #[derive(Clone, PartialEq)]

@@ -9,17 +9,17 @@ use serde_json::json;
 
 use super::side::Side;
 use super::units::{Certainty, Unit};
-use crate::discovery::{Root, UnownedFile};
-use crate::errors::error_messages;
-use crate::kustomize::encoding::likely_text;
-use crate::model::finding::{Finding, Level, ids};
-use crate::model::helm::FileDocument;
-use crate::model::name::abbreviate_list;
-use crate::model::object::Object;
-use crate::model::path::RepoPath;
-use crate::model::yaml;
-use crate::preview::RootChange;
-use crate::preview::changed_roots::ChangedRoot;
+use leeward_core::discovery::{Root, UnownedFile};
+use leeward_adapters::errors::error_messages;
+use leeward_kustomize::encoding::likely_text;
+use leeward_core::model::finding::{Finding, Level, ids};
+use leeward_core::model::helm::FileDocument;
+use leeward_core::model::name::abbreviate_list;
+use leeward_core::model::object::Object;
+use leeward_core::model::path::RepoPath;
+use leeward_core::model::yaml;
+use leeward_core::preview::RootChange;
+use leeward_core::preview::changed_roots::ChangedRoot;
 
 /// The effect of the changed files that are outside the builds of all known owners.
 #[derive(Default)]

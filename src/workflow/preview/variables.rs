@@ -1,7 +1,7 @@
 //! Turns the warnings about unset variables into notes if the Flux in Git accepts such variables.
 
-use crate::kustomize::files::{Entry, Files as _};
-use crate::preview::{FluxInGit, RootPreview};
+use leeward_kustomize::files::{Entry, Files as _};
+use leeward_core::preview::{FluxInGit, RootPreview};
 use crate::state::Deployment;
 
 pub(super) fn accept_unset_variables(

@@ -1,16 +1,16 @@
 //! Reads from a proposal branch the options with which it was probably proposed. Git does not record
 //! flags, so the caller has to check that a plan with these options gives the branch.
 
-use crate::git::{Base, Commit};
-use crate::kustomize::files::Files as _;
-use crate::model::incident::{Action, FoundIncident, Stage};
-use crate::model::repair::RepairSettings;
-use crate::model::setting::Setting;
-use crate::model::target::Target;
-use crate::model::target_entry::TargetSyntax;
-use crate::plan::{StorageScope, target_from_patch};
-use crate::render::json_patch;
-use crate::render::overlay::ActivationMethod;
+use leeward_adapters::git::{Base, Commit};
+use leeward_kustomize::files::Files as _;
+use leeward_core::model::incident::{Action, FoundIncident, Stage};
+use leeward_core::model::repair::RepairSettings;
+use leeward_core::model::setting::Setting;
+use leeward_core::model::target::Target;
+use leeward_core::model::target_entry::TargetSyntax;
+use leeward_core::plan::{StorageScope, target_from_patch};
+use leeward_core::render::json_patch;
+use leeward_core::render::overlay::ActivationMethod;
 use crate::state::Workspace;
 use crate::state::incidents::read_overlays;
 use crate::workflow::recovery::{KeyOptions, RecoveryRequest};

@@ -9,13 +9,13 @@ use jiff::Timestamp;
 
 use super::PushOptions;
 use super::message::commit_message;
-use crate::errors::to_external_failure;
-use crate::failure::{Failure, refused};
-use crate::git::{BranchUpdate, Commit, CommitRequest, Remote, Repository, Signing};
-use crate::report::ProposalReport;
+use leeward_adapters::errors::to_external_failure;
+use leeward_core::failure::{Failure, refused};
+use leeward_adapters::git::{BranchUpdate, Commit, CommitRequest, Remote, Repository, Signing};
+use leeward_core::report::ProposalReport;
 use crate::state::changes::with_changes;
 use crate::state::incidents::branch_name;
-use crate::suggestion::{Flag, Hint, placeholder};
+use leeward_core::suggestion::{Flag, Hint, placeholder};
 use crate::workflow::recovery::{Recovery, RecoveryRequest};
 use crate::workflow::shared::forges::{connect, detect_project};
 
@@ -52,9 +52,9 @@ impl CommitOutcome {
 }
 
 pub(super) struct CommittedRecovery {
-    pub proposal: ProposalReport,
+    pub(crate) proposal: ProposalReport,
     /// `None` if the base already has the change.
-    pub commit: Option<Commit>,
+    pub(crate) commit: Option<Commit>,
 }
 
 pub(super) fn proposal_branch(recovery: &Recovery) -> String {

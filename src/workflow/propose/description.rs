@@ -1,22 +1,22 @@
 //! Renders the description of a pull request, for its first run and for each refresh.
 
-use crate::forge::{ForgeKind, Marker};
-use crate::model::finding::Finding;
-use crate::model::incident::Stage;
-use crate::plan::destination::is_destination_result;
-use crate::report::{PlanReport, PreviewReport, PullRequestBody, SavedEvidence};
+use leeward_adapters::forge::{ForgeKind, Marker};
+use leeward_core::model::finding::Finding;
+use leeward_core::model::incident::Stage;
+use leeward_core::plan::destination::is_destination_result;
+use leeward_core::report::{PlanReport, PreviewReport, PullRequestBody, SavedEvidence};
 use crate::workflow::recovery::{
     ClusterFindings, Recovery, RecoveryRequest, pull_request_follow_up,
 };
 
 pub(super) struct Description<'a> {
-    pub recovery: &'a Recovery,
-    pub request: &'a RecoveryRequest,
-    pub report: &'a PlanReport,
-    pub preview: Option<&'a PreviewReport>,
-    pub evidence: Option<&'a SavedEvidence>,
+    pub(crate) recovery: &'a Recovery,
+    pub(crate) request: &'a RecoveryRequest,
+    pub(crate) report: &'a PlanReport,
+    pub(crate) preview: Option<&'a PreviewReport>,
+    pub(crate) evidence: Option<&'a SavedEvidence>,
     /// The `--forge` of the suggested commands.
-    pub forge_flag: Option<ForgeKind>,
+    pub(crate) forge_flag: Option<ForgeKind>,
 }
 
 impl Description<'_> {

@@ -1,8 +1,8 @@
 //! The commit message of a proposal. Later runs recognize leeward's commits by its trailers.
 
-use crate::model::incident::{Action, Stage};
-use crate::plan::Plan;
-use crate::redact::Resolved;
+use leeward_core::model::incident::{Action, Stage};
+use leeward_core::plan::Plan;
+use leeward_core::redact::Resolved;
 use crate::workflow::recovery::{Recovery, RecoveryRequest, build_report};
 
 pub(super) fn commit_message(recovery: &Recovery, request: &RecoveryRequest) -> String {

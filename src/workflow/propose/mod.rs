@@ -17,12 +17,12 @@ use std::path::PathBuf;
 use anyhow::Context as _;
 use jiff::Timestamp;
 
-use crate::errors::to_external_failure;
-use crate::forge::PullRequestState;
-use crate::git::Signing;
-use crate::redact;
+use leeward_adapters::errors::to_external_failure;
+use leeward_adapters::forge::PullRequestState;
+use leeward_adapters::git::Signing;
+use leeward_core::redact;
 use crate::state::Workspace;
-use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand};
+use leeward_core::suggestion::{Flag, Hint, Subcommand, SuggestedCommand};
 use crate::workflow::recovery::{
     ClusterFindings, ProposedKey, RecoveryOutcome, RecoveryRequest, build_report,
     command_after_merge, failure_if_refused, plan_recovery,
@@ -33,11 +33,9 @@ use preview::preview_merge;
 use pull_request::PullRequestUpdate;
 use push::{PushResult, push_recovery, resolve_remote_base};
 
-#[expect(deprecated, reason = "this is the released path")]
-pub use crate::compat::propose as run;
 
 pub(crate) use refresh::{OpenProposal, Replanned};
-pub use request::{ProposeRequest, PullRequestOptions, PushOptions};
+pub(crate) use request::{ProposeRequest, PullRequestOptions, PushOptions};
 
 pub(crate) fn execute(
     workspace: &Workspace,

@@ -3,9 +3,9 @@
 use std::path::PathBuf;
 
 use super::PushOptions;
-use crate::errors::error_messages;
-use crate::kubernetes::KubeOptions;
-use crate::report::{PreviewReport, ProposalReport};
+use leeward_adapters::errors::error_messages;
+use leeward_adapters::kubernetes::KubeOptions;
+use leeward_core::report::{PreviewReport, ProposalReport};
 use crate::state::{RepositoryOptions, Workspace};
 use crate::workflow::preview::{self, LiveOptions, PreviewRequest};
 use crate::workflow::recovery::{ProvenChanges, Recovery, RecoveryRequest};

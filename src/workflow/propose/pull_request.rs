@@ -6,27 +6,27 @@
 use super::commit::proposal_branch;
 use super::description::{Description, collect_evidence, marker_of};
 use super::{PullRequestOptions, PushOptions};
-use crate::forge::{
+use leeward_adapters::forge::{
     Forge, PullRequestAction, PullRequestOutcome, PullRequestSpec, PullRequestState, ReopenPolicy,
 };
-use crate::git::{Remote, Repository};
-use crate::report::{PlanReport, PreviewReport, ProposalReport};
+use leeward_adapters::git::{Remote, Repository};
+use leeward_core::report::{PlanReport, PreviewReport, ProposalReport};
 use crate::workflow::recovery::{ClusterFindings, ProvenChanges, Recovery, RecoveryRequest};
 use crate::workflow::shared::forges::{connect, detect_project, pull_request_result};
 
 pub(super) struct PullRequestUpdate<'a> {
-    pub repository: &'a Repository,
-    pub remote: &'a Remote<'a>,
-    pub request: &'a RecoveryRequest,
-    pub push: &'a PushOptions,
-    pub options: &'a PullRequestOptions,
-    pub recovery: &'a Recovery,
-    pub report: &'a PlanReport,
+    pub(crate) repository: &'a Repository,
+    pub(crate) remote: &'a Remote<'a>,
+    pub(crate) request: &'a RecoveryRequest,
+    pub(crate) push: &'a PushOptions,
+    pub(crate) options: &'a PullRequestOptions,
+    pub(crate) recovery: &'a Recovery,
+    pub(crate) report: &'a PlanReport,
     /// The findings that the caller has added to the plan.
-    pub findings: &'a ClusterFindings,
-    pub preview: Option<&'a PreviewReport>,
+    pub(crate) findings: &'a ClusterFindings,
+    pub(crate) preview: Option<&'a PreviewReport>,
     /// Whether this run pushed a new commit.
-    pub has_moved_branch: bool,
+    pub(crate) has_moved_branch: bool,
 }
 
 impl PullRequestUpdate<'_> {

@@ -8,14 +8,14 @@ use jiff::Timestamp;
 
 use super::PushOptions;
 use super::commit::{CommitMode, commit_recovery, proposal_branch};
-use crate::failure::{Failure, refused};
-use crate::git::{
+use leeward_core::failure::{Failure, refused};
+use leeward_adapters::git::{
     Commit, PUSH_ATTEMPTS, PushCandidate, PushDestination, PushOutcome, Remote, Repository, Signing,
 };
-use crate::report::ProposalReport;
+use leeward_core::report::ProposalReport;
 use crate::state::Workspace;
 use crate::state::config::config_text;
-use crate::suggestion::Flag;
+use leeward_core::suggestion::Flag;
 use crate::workflow::recovery::{
     ProposedKey, Recovery, RecoveryRequest, failure_if_refused, plan_with_key,
 };
@@ -23,13 +23,13 @@ use crate::workflow::shared::forges::{connect, detect_project};
 
 pub(super) struct PushResult {
     /// The recovery of the last attempt.
-    pub recovery: Recovery,
+    pub(crate) recovery: Recovery,
     /// `None` if the plan is refused.
-    pub proposal: Option<ProposalReport>,
+    pub(crate) proposal: Option<ProposalReport>,
     /// Whether this run moved the remote branch.
-    pub has_moved_branch: bool,
+    pub(crate) has_moved_branch: bool,
     /// The reason why the remote does not have the commit.
-    pub failure: Option<Failure>,
+    pub(crate) failure: Option<Failure>,
 }
 
 /// Returns the revision to plan on. A direct push starts from its destination, unless a base is

@@ -1,23 +1,23 @@
-//! Reads what [`crate::direct_script`] needs for the script of `plan --direct`.
+//! Reads what [`leeward_core::direct_script`] needs for the script of `plan --direct`.
 
 use std::collections::BTreeMap;
 
 use super::Recovery;
-use crate::direct_script::{DirectScript, Kubectl, Parents, Suspender, check_changes_cluster};
-use crate::discovery;
-use crate::kubernetes::KubeOptions;
+use leeward_core::direct_script::{DirectScript, Kubectl, Parents, Suspender, check_changes_cluster};
+use leeward_core::discovery;
+use leeward_adapters::kubernetes::KubeOptions;
 use crate::state::deployment::read_clusters;
 use crate::state::sites::access_for;
-use crate::suggestion::SuggestedCommand;
+use leeward_core::suggestion::SuggestedCommand;
 
 /// The inputs of the script besides the plan.
-pub struct DirectOptions<'a> {
+pub(crate) struct DirectOptions<'a> {
     /// The values of `--context` and `--kubeconfig`.
-    pub access: KubeOptions,
+    pub(crate) access: KubeOptions,
     /// The context of controllers that deploy to another API server.
-    pub controller_context: Option<&'a str>,
+    pub(crate) controller_context: Option<&'a str>,
     /// The command that brings the same change into Git.
-    pub propose: SuggestedCommand,
+    pub(crate) propose: SuggestedCommand,
 }
 
 impl Recovery {

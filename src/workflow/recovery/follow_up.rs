@@ -2,16 +2,16 @@
 
 use super::Recovery;
 use super::request::RecoveryRequest;
-use crate::forge::ForgeKind;
-use crate::kubernetes::KubeOptions;
-use crate::lifecycle;
-use crate::model::cluster::ClusterId;
-use crate::next_step::recovery::step_after_merge;
-use crate::next_step::{FlagOrder, Keys};
-use crate::plan::ClusterPlan;
-use crate::report::FollowUp;
+use leeward_adapters::forge::ForgeKind;
+use leeward_adapters::kubernetes::KubeOptions;
+use leeward_core::lifecycle;
+use leeward_core::model::cluster::ClusterId;
+use leeward_core::next_step::recovery::step_after_merge;
+use leeward_core::next_step::{FlagOrder, Keys};
+use leeward_core::plan::ClusterPlan;
+use leeward_core::report::FollowUp;
 use crate::state::RepositoryOptions;
-use crate::suggestion::{Arguments, Flag, Hint, SuggestedCommand, placeholder};
+use leeward_core::suggestion::{Arguments, Flag, Hint, SuggestedCommand, placeholder};
 
 /// The most clusters that a command in a pull request names one by one.
 const MAX_NAMED_CLUSTERS: usize = 5;
@@ -33,13 +33,13 @@ pub(super) fn carry_flags(
 }
 
 /// Returns the command to run once the stage is merged.
-pub fn command_after_merge(recovery: &Recovery, request: &RecoveryRequest) -> Option<Hint> {
+pub(crate) fn command_after_merge(recovery: &Recovery, request: &RecoveryRequest) -> Option<Hint> {
     let access = request.access.as_ref();
     verify_command(recovery, &request.repository, access, keys_of(request)).map(Hint::from)
 }
 
 /// Returns the input for the commands in the pull request.
-pub fn pull_request_follow_up(
+pub(crate) fn pull_request_follow_up(
     recovery: &Recovery,
     request: &RecoveryRequest,
     forge: Option<ForgeKind>,

@@ -4,7 +4,7 @@
 //!
 //! 1. `base` takes the roots (the deployed folders) from the base, the Git revision to start from.
 //! 2. `selection` decides on the clusters, the failed storage, the target and the incident.
-//! 3. `inputs` and `evidence` collect the data for the planner, [`crate::plan`], and check its
+//! 3. `inputs` and `evidence` collect the data for the planner, [`leeward_core::plan`], and check its
 //!    result against the live clusters.
 //! 4. `overlay` or `cleanup` renders the files and *proves* them: it builds the result and compares
 //!    it with the plan.
@@ -38,14 +38,14 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 
-use crate::builder::BuildOutput;
-use crate::discovery::Root;
-use crate::git::Tree;
-use crate::model::cluster::ClusterId;
-use crate::model::finding::Finding;
-use crate::model::incident::Stage;
-use crate::model::path::RepoPath;
-use crate::plan::{self, Plan};
+use leeward_adapters::builder::BuildOutput;
+use leeward_core::discovery::Root;
+use leeward_adapters::git::Tree;
+use leeward_core::model::cluster::ClusterId;
+use leeward_core::model::finding::Finding;
+use leeward_core::model::incident::Stage;
+use leeward_core::model::path::RepoPath;
+use leeward_core::plan::{self, Plan};
 use crate::state::Workspace;
 use crate::state::changes::with_changes;
 use crate::workflow::shared::forges::is_on_forge;
@@ -77,35 +77,24 @@ use selection::incident::resolve_incident;
 use selection::repair::narrow_to_repairable;
 use selection::target::choose_target;
 
-#[expect(deprecated, reason = "these are the released paths")]
-pub use crate::compat::{load_fleet, plan_by_hand, recover, storages_in_use};
-pub use crate::state::config::{
-    ConfigFile, config_or_warning, config_text, read_committed_config, uncommitted_config,
-};
-pub use crate::state::deployment::{
-    build_manifests, read_clusters, resolve_operator_rules, select_one_cluster,
-};
-pub use crate::state::incidents::{
-    BackupBounds, describe_misplaced, find_backup_bounds, is_overlay_folder,
-};
-pub use direct::DirectOptions;
-pub use follow_up::{command_after_merge, pull_request_follow_up};
-pub use manual::ManualOptions;
+pub(crate) use direct::DirectOptions;
+pub(crate) use follow_up::{command_after_merge, pull_request_follow_up};
+pub(crate) use manual::ManualOptions;
 pub(crate) use manual::{LiveSurvey, WatchedCluster, plan_manual_change, rehearse_manual_change};
 pub(crate) use new_key::{EncryptedFile, ProposedKey};
 pub(crate) use planned::ClusterFindings;
-pub use planned::Recovery;
-pub use proven_changes::ProvenChanges;
+pub(crate) use planned::Recovery;
+pub(crate) use proven_changes::ProvenChanges;
 pub(crate) use rehearsal::{Rehearsal, RehearsedCluster, rehearse};
 pub(crate) use rehearsal::{ServerFailure, ServerFailures, rehearse_failures};
-pub use report::{RecoveryOutcome, build_report, failure_if_refused};
-pub use request::{
+pub(crate) use report::{RecoveryOutcome, build_report, failure_if_refused};
+pub(crate) use request::{
     IncidentOptions, KeyOptions, RecoveryRequest, RepairOptions, SavedVerdict, SelectionOptions,
     TargetOptions,
 };
-pub use rerun::RecoveryFlags;
-pub use selection::diagnosis::SavedDiagnosis;
-pub use selection::undecided::{MissingOption, PossibleAnswer, Question, Undecided};
+pub(crate) use rerun::RecoveryFlags;
+pub(crate) use selection::diagnosis::SavedDiagnosis;
+pub(crate) use selection::undecided::{MissingOption,   Undecided};
 
 /// Plans, renders and proves a recovery.
 ///

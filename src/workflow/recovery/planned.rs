@@ -8,22 +8,22 @@ use jiff::Timestamp;
 use super::checks::branch::BranchHead;
 use super::checks::neighbours::Neighbours;
 use super::proven_changes::ProvenChanges;
-use crate::builder::{BuildOutput, Builder};
-use crate::discovery::Root;
-use crate::git::Base;
-use crate::model::cluster::ClusterId;
-use crate::model::config::Config;
-use crate::model::finding::Finding;
-use crate::model::incident::Action;
-use crate::model::observed::Meta;
-use crate::model::repair::RepairedSetting;
-use crate::plan::Plan;
-use crate::report::ClockReport;
+use leeward_adapters::builder::{BuildOutput, Builder};
+use leeward_core::discovery::Root;
+use leeward_adapters::git::Base;
+use leeward_core::model::cluster::ClusterId;
+use leeward_core::model::config::Config;
+use leeward_core::model::finding::Finding;
+use leeward_core::model::incident::Action;
+use leeward_core::model::observed::Meta;
+use leeward_core::model::repair::RepairedSetting;
+use leeward_core::plan::Plan;
+use leeward_core::report::ClockReport;
 use crate::state::Deployment;
 
 /// A planned recovery, with its files unless the plan is refused.
-pub struct Recovery {
-    pub base: Base,
+pub(crate) struct Recovery {
+    pub(crate) base: Base,
     pub(super) deployment: Arc<Deployment>,
     /// The head of each of leeward's branches at the time of planning.
     pub(super) branch_heads: Vec<BranchHead>,
@@ -32,12 +32,12 @@ pub struct Recovery {
     /// The builder that was used, with its cache.
     pub(super) builder: Builder,
     /// `leeward.yaml`.
-    pub config: Config,
+    pub(crate) config: Config,
     /// The name of the failed storage.
-    pub storage: String,
+    pub(crate) storage: String,
     /// The name of the new destination of the backups. Empty if there is none.
-    pub target: String,
-    pub plan: Plan,
+    pub(crate) target: String,
+    pub(crate) plan: Plan,
     /// See [`ProposedKey::creator`](super::ProposedKey::creator).
     pub(crate) key_creator: Option<String>,
     /// The deadlines from the diagnosis, if there is one.
@@ -47,9 +47,9 @@ pub struct Recovery {
     /// The metadata of the live clusters that were read.
     pub(super) live_clusters: BTreeMap<ClusterId, Meta>,
     /// Whether the repository's remote is on a known forge.
-    pub is_on_forge: bool,
+    pub(crate) is_on_forge: bool,
     /// The display name of each cluster, in the order of the plan.
-    pub cluster_names: Vec<String>,
+    pub(crate) cluster_names: Vec<String>,
     /// The findings that do not belong to the plan of one cluster.
     pub(super) findings: Vec<Finding>,
     /// The roots of the planned clusters, with their build output in the base.
@@ -57,7 +57,7 @@ pub struct Recovery {
     /// The other roots that read a changed file.
     pub(super) neighbours: Neighbours,
     /// `None` if the plan is refused.
-    pub proven: Option<ProvenChanges>,
+    pub(crate) proven: Option<ProvenChanges>,
 }
 
 /// Findings about clusters that a caller has made outside of the plan.

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::model::path::RepoPath;
-use crate::plan::{ClusterPlan, Plan};
+use leeward_core::model::path::RepoPath;
+use leeward_core::plan::{ClusterPlan, Plan};
 
 /// Groups the cluster plans by root, each with its index in `plan.clusters`.
 pub(super) fn group_by_root(plan: &Plan) -> BTreeMap<&RepoPath, Vec<(usize, &ClusterPlan)>> {

@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 
 use super::overlay::editor::RebuiltCluster;
-use crate::model::path::RepoPath;
+use leeward_core::model::path::RepoPath;
 use crate::state::changes::FileChanges;
 
 /// File changes whose build matches the plan.
-pub struct ProvenChanges {
+pub(crate) struct ProvenChanges {
     /// Every file that differs from the base.
-    pub changes: FileChanges,
+    pub(crate) changes: FileChanges,
     /// The result for each cluster, in the order of the plan.
     pub(super) clusters: Vec<RebuiltCluster>,
     /// The original content of the changed files.
@@ -18,7 +18,7 @@ pub struct ProvenChanges {
 
 impl ProvenChanges {
     /// Returns whether the base already has every file as planned, which leaves nothing to commit.
-    pub fn is_already_merged(&self) -> bool {
+    pub(crate) fn is_already_merged(&self) -> bool {
         self.changes.is_empty()
     }
 }

@@ -4,33 +4,33 @@ use super::follow_up::carry_flags;
 use super::overlay::editor::RebuiltCluster;
 use super::request::RecoveryRequest;
 use super::{ProvenChanges, Recovery};
-use crate::failure::{Failure, refused};
-use crate::lifecycle::IncidentState;
-use crate::model::backup::Schedule;
-use crate::model::finding::{Finding, Level, ids};
-use crate::model::path::RepoPath;
-use crate::plan::ClusterPlan;
-use crate::redact::sanitize_line;
-use crate::redact::{self, Redactor, secret_values};
-use crate::render::overlay::ActivationMethod;
-use crate::render::proof::CONDITIONS;
-use crate::report::{
+use leeward_core::failure::{Failure, refused};
+use leeward_core::lifecycle::IncidentState;
+use leeward_core::model::backup::Schedule;
+use leeward_core::model::finding::{Finding, Level, ids};
+use leeward_core::model::path::RepoPath;
+use leeward_core::plan::ClusterPlan;
+use leeward_core::redact::sanitize_line;
+use leeward_core::redact::{self, Redactor, secret_values};
+use leeward_core::render::overlay::ActivationMethod;
+use leeward_core::render::proof::CONDITIONS;
+use leeward_core::report::{
     self, BuildProof, ChangedFileReport, ClusterOutcome, ClusterReport, NamedCommit, PlanReport,
     RefusalReport,
 };
-use crate::suggestion::Flag;
+use leeward_core::suggestion::Flag;
 
 /// The result of the `plan` and `propose` workflows.
-pub struct RecoveryOutcome {
-    pub report: PlanReport,
+pub(crate) struct RecoveryOutcome {
+    pub(crate) report: PlanReport,
     /// Set if the plan is refused, or if the push or the pull request failed.
-    pub failure: Option<Failure>,
+    pub(crate) failure: Option<Failure>,
     /// Messages to show beside the report.
-    pub notes: Vec<String>,
+    pub(crate) notes: Vec<String>,
 }
 
 impl RecoveryOutcome {
-    pub fn success(report: PlanReport) -> Self {
+    pub(crate) fn success(report: PlanReport) -> Self {
         Self {
             report,
             failure: None,
@@ -39,7 +39,7 @@ impl RecoveryOutcome {
     }
 
     /// Returns an outcome whose report also records the failure, if there is one.
-    pub fn new(mut report: PlanReport, failure: Option<Failure>) -> Self {
+    pub(crate) fn new(mut report: PlanReport, failure: Option<Failure>) -> Self {
         report.refusal = failure.as_ref().map(|failure| RefusalReport {
             error: redact::redact_url_credentials(&failure.message),
             hint: failure
@@ -57,7 +57,7 @@ impl RecoveryOutcome {
 }
 
 /// Returns the report, without the proposal and the next command.
-pub fn build_report(recovery: &Recovery, request: &RecoveryRequest) -> PlanReport {
+pub(crate) fn build_report(recovery: &Recovery, request: &RecoveryRequest) -> PlanReport {
     let clusters = recovery
         .plan
         .clusters
@@ -279,7 +279,7 @@ fn describe_files(proven: &ProvenChanges) -> Vec<ChangedFileReport> {
 
 /// Returns the failure for a refused plan. If only some clusters are refused, the hint proposes the
 /// others.
-pub fn failure_if_refused(recovery: &Recovery, request: &RecoveryRequest) -> Option<Failure> {
+pub(crate) fn failure_if_refused(recovery: &Recovery, request: &RecoveryRequest) -> Option<Failure> {
     let plans = &recovery.plan.clusters;
     let first_refused = plans.iter().find(|plan| plan.is_refused())?;
     let finding = first_refused

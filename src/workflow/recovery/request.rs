@@ -8,44 +8,44 @@ use jiff::civil::Date;
 
 use super::rerun::RecoveryFlags;
 use super::selection::diagnosis::SavedDiagnosis;
-use crate::kubernetes::KubeOptions;
-use crate::kustomize::restrict::Restrictor;
-use crate::model::cluster::ClusterId;
-use crate::model::config::LoadRestrictor;
-use crate::model::incident::{Action, Stage};
-use crate::model::repair::RepairSettings;
-use crate::model::setting::Setting;
-use crate::model::target::Target;
-use crate::model::version::Version;
-use crate::plan::StorageScope;
-use crate::render::overlay::ActivationMethod;
-use crate::report::VerdictReport;
+use leeward_adapters::kubernetes::KubeOptions;
+use leeward_kustomize::restrict::Restrictor;
+use leeward_core::model::cluster::ClusterId;
+use leeward_core::model::config::LoadRestrictor;
+use leeward_core::model::incident::{Action, Stage};
+use leeward_core::model::repair::RepairSettings;
+use leeward_core::model::setting::Setting;
+use leeward_core::model::target::Target;
+use leeward_core::model::version::Version;
+use leeward_core::plan::StorageScope;
+use leeward_core::render::overlay::ActivationMethod;
+use leeward_core::report::VerdictReport;
 use crate::state::config::ConfigFile;
 use crate::state::{BuildOptions, RepositoryOptions};
 
-pub struct RecoveryRequest {
-    pub repository: RepositoryOptions,
-    pub selection: SelectionOptions,
-    pub target: TargetOptions,
-    pub repair: RepairOptions,
-    pub incident: IncidentOptions,
+pub(crate) struct RecoveryRequest {
+    pub(crate) repository: RepositoryOptions,
+    pub(crate) selection: SelectionOptions,
+    pub(crate) target: TargetOptions,
+    pub(crate) repair: RepairOptions,
+    pub(crate) incident: IncidentOptions,
     /// Replaces the `leeward.yaml` of the base.
-    pub config: Option<ConfigFile>,
-    pub build: BuildOptions,
+    pub(crate) config: Option<ConfigFile>,
+    pub(crate) build: BuildOptions,
     /// Overrides the load restrictor of each root's controller.
-    pub restrictor: Option<Restrictor>,
+    pub(crate) restrictor: Option<Restrictor>,
     /// Whether a folder of plain manifests may get a kustomization.
-    pub create_kustomization: bool,
+    pub(crate) create_kustomization: bool,
     /// The ways to add the recovery's patch to a kustomization, in the order to try them.
-    pub methods: &'static [ActivationMethod],
-    pub operator_version: Option<Version>,
-    pub diagnosis: Option<SavedDiagnosis>,
-    pub verdicts: Vec<SavedVerdict>,
+    pub(crate) methods: &'static [ActivationMethod],
+    pub(crate) operator_version: Option<Version>,
+    pub(crate) diagnosis: Option<SavedDiagnosis>,
+    pub(crate) verdicts: Vec<SavedVerdict>,
     /// The API server on which to look for Backups.
-    pub access: Option<KubeOptions>,
-    pub keys: KeyOptions,
+    pub(crate) access: Option<KubeOptions>,
+    pub(crate) keys: KeyOptions,
     /// The flags that repeat this request in a suggested command.
-    pub flags: RecoveryFlags,
+    pub(crate) flags: RecoveryFlags,
 }
 
 impl RecoveryRequest {
@@ -77,11 +77,11 @@ impl RecoveryRequest {
 
 /// The sources of keys for checking backups and binlogs in their buckets.
 #[derive(Default)]
-pub struct KeyOptions {
-    pub reads_secrets: bool,
+pub(crate) struct KeyOptions {
+    pub(crate) reads_secrets: bool,
     /// A file with keys for the server that backups use after the stage.
-    pub credentials: Option<PathBuf>,
-    pub ca_file: Option<PathBuf>,
+    pub(crate) credentials: Option<PathBuf>,
+    pub(crate) ca_file: Option<PathBuf>,
 }
 
 impl KeyOptions {
@@ -91,52 +91,52 @@ impl KeyOptions {
 }
 
 /// The clusters and storages to recover.
-pub struct SelectionOptions {
+pub(crate) struct SelectionOptions {
     /// Names of the form `[ROOT:][NAMESPACE/]NAME`.
-    pub clusters: Vec<String>,
+    pub(crate) clusters: Vec<String>,
     /// Together with `storage`, selects all clusters on it, even if the incident has fewer so far.
-    pub all: bool,
-    pub exclude: Vec<String>,
+    pub(crate) all: bool,
+    pub(crate) exclude: Vec<String>,
     /// The storage that failed, or that a planned move leaves.
-    pub storage: Option<String>,
-    pub scope: StorageScope,
+    pub(crate) storage: Option<String>,
+    pub(crate) scope: StorageScope,
 }
 
 /// The new destination or credentials of the backups.
 #[derive(Default)]
-pub struct TargetOptions {
+pub(crate) struct TargetOptions {
     /// A target in `leeward.yaml`, an existing storage, or the name for `inline`.
-    pub name: Option<String>,
+    pub(crate) name: Option<String>,
     /// A target that the request itself defines.
-    pub inline: Option<Target>,
+    pub(crate) inline: Option<Target>,
     /// The Secret with the new keys.
-    pub credentials_secret: Option<String>,
-    pub key_expires: Option<Date>,
+    pub(crate) credentials_secret: Option<String>,
+    pub(crate) key_expires: Option<Date>,
     /// The number of backups that each moved schedule keeps.
-    pub retention: Option<u32>,
+    pub(crate) retention: Option<u32>,
 }
 
 /// The settings that a repair changes.
 #[derive(Default)]
-pub struct RepairOptions {
-    pub settings: RepairSettings,
+pub(crate) struct RepairOptions {
+    pub(crate) settings: RepairSettings,
     /// The one among them whose value comes from the diagnosis, and not from a flag.
-    pub diagnosed: Option<Setting>,
+    pub(crate) diagnosed: Option<Setting>,
 }
 
 /// The incident to open or continue.
-pub struct IncidentOptions {
-    pub id: Option<String>,
-    pub action: Option<Action>,
-    pub stage: Stage,
-    pub reason: Option<String>,
+pub(crate) struct IncidentOptions {
+    pub(crate) id: Option<String>,
+    pub(crate) action: Option<Action>,
+    pub(crate) stage: Stage,
+    pub(crate) reason: Option<String>,
     /// The name of a Backup that succeeded, according to the user.
-    pub confirmed_backup: Option<String>,
+    pub(crate) confirmed_backup: Option<String>,
 }
 
 /// A report that `verify --verdict-out` wrote.
-pub struct SavedVerdict {
+pub(crate) struct SavedVerdict {
     /// The file's name, for messages.
-    pub file: String,
-    pub report: VerdictReport,
+    pub(crate) file: String,
+    pub(crate) report: VerdictReport,
 }

@@ -1,28 +1,28 @@
 //! Repeats a request as a `plan` or `propose` command.
 
 use super::request::RecoveryRequest;
-use crate::model::cluster::ClusterId;
-use crate::redact;
+use leeward_core::model::cluster::ClusterId;
+use leeward_core::redact;
 use crate::state::RepositoryOptions;
-use crate::suggestion::{Arguments, Flag, Subcommand, SuggestedCommand};
+use leeward_core::suggestion::{Arguments, Flag, Subcommand, SuggestedCommand};
 
 /// The flags that repeat a request, except for `--repo`, `--base` and `--config`, which workflows
 /// may change.
 #[derive(Default)]
-pub struct RecoveryFlags {
+pub(crate) struct RecoveryFlags {
     /// The builder, the failed storage, the target and the incident.
-    pub settings: Arguments,
+    pub(crate) settings: Arguments,
     /// The selection of clusters.
-    pub clusters: Arguments,
+    pub(crate) clusters: Arguments,
     /// The stage, and the flags that name the successful backup that it requires.
-    pub stage: Arguments,
+    pub(crate) stage: Arguments,
     /// Flags that `propose` does not accept.
-    pub plan_only: Arguments,
+    pub(crate) plan_only: Arguments,
 }
 
 impl RecoveryRequest {
     /// Returns this request as a `plan` command for `repository`.
-    pub fn plan_command(&self, repository: &RepositoryOptions) -> SuggestedCommand {
+    pub(crate) fn plan_command(&self, repository: &RepositoryOptions) -> SuggestedCommand {
         self.start_command(Subcommand::Plan, repository)
             .append(&self.flags.clusters)
             .append(&self.flags.stage)
@@ -30,14 +30,14 @@ impl RecoveryRequest {
     }
 
     /// Returns this request as a `propose` command.
-    pub fn propose_command(&self) -> SuggestedCommand {
+    pub(crate) fn propose_command(&self) -> SuggestedCommand {
         self.start_command(Subcommand::Propose, &self.repository)
             .append(&self.flags.clusters)
             .append(&self.flags.stage)
     }
 
     /// Returns this request as a `propose` command for other clusters.
-    pub fn propose_command_for<'a>(
+    pub(crate) fn propose_command_for<'a>(
         &self,
         clusters: impl IntoIterator<Item = &'a ClusterId>,
     ) -> SuggestedCommand {

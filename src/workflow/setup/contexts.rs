@@ -4,20 +4,20 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::subject::SetupSubject;
-use crate::errors::to_external_failure;
-use crate::failure::{Failure, refused};
-use crate::fleet::Fleet;
-use crate::kubernetes::{KubeClient, KubeOptions};
-use crate::model::cluster::ClusterId;
-use crate::model::finding::{Finding, ids};
-use crate::model::live::ReadResult;
-use crate::model::name::closest_name;
-use crate::model::observed::ClusterState;
-use crate::report::abbreviate_list;
-use crate::setup::{ContextChoice, ContextSource, Sighting, choose_contexts};
+use leeward_adapters::errors::to_external_failure;
+use leeward_core::failure::{Failure, refused};
+use leeward_core::fleet::Fleet;
+use leeward_adapters::kubernetes::{KubeClient, KubeOptions};
+use leeward_core::model::cluster::ClusterId;
+use leeward_core::model::finding::{Finding, ids};
+use leeward_core::model::live::ReadResult;
+use leeward_core::model::name::closest_name;
+use leeward_core::model::observed::ClusterState;
+use leeward_core::report::abbreviate_list;
+use leeward_core::setup::{ContextChoice, ContextSource, Sighting, choose_contexts};
 use crate::state::sites::{SiteListing, check_identity, cluster_request};
-use crate::suggestion::{Flag, Hint, placeholder};
-use crate::threads::parallel;
+use leeward_core::suggestion::{Flag, Hint, placeholder};
+use leeward_adapters::threads::parallel;
 
 /// The most contexts that are read without being named. Each may start a credential plugin.
 const MAX_UNNAMED_CONTEXTS: usize = 32;

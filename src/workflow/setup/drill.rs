@@ -6,12 +6,12 @@ use std::path::Path;
 use super::jobs::has_overlay;
 use super::rbac::Sites;
 use super::subject::SetupSubject;
-use crate::model::config::Config;
-use crate::model::drill_settings::DrillSettings;
-use crate::model::finding::ids;
-use crate::render::rbac::{DrillDeployment, render_drill_manifests};
-use crate::render::setup::CronJobSet;
-use crate::setup::{DrillSite, check_drill_settings};
+use leeward_core::model::config::Config;
+use leeward_core::model::drill_settings::DrillSettings;
+use leeward_core::model::finding::ids;
+use leeward_core::render::rbac::{DrillDeployment, render_drill_manifests};
+use leeward_core::render::setup::CronJobSet;
+use leeward_core::setup::{DrillSite, check_drill_settings};
 
 /// The manifests of each site with drills, by context.
 pub(super) type DrillManifests<'a> = BTreeMap<Option<&'a str>, String>;

@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 
 use super::step::step;
-use crate::drill::{install_operator_command, supports_drills};
-use crate::model::cluster::Cluster;
-use crate::model::drill_settings::DrillSettings;
-use crate::model::version::Version;
-use crate::report::{Requirement, RequirementKind, SetupStep, abbreviate_list};
-use crate::suggestion::{Flag, SuggestedCommand, placeholder};
+use leeward_core::drill::{install_operator_command, supports_drills};
+use leeward_core::model::cluster::Cluster;
+use leeward_core::model::drill_settings::DrillSettings;
+use leeward_core::model::version::Version;
+use leeward_core::report::{Requirement, RequirementKind, SetupStep, abbreviate_list};
+use leeward_core::suggestion::{Flag, SuggestedCommand, placeholder};
 
 pub(super) fn requirements(settings: &DrillSettings, account_namespace: &str) -> Vec<Requirement> {
     let namespace = &settings.namespace;

@@ -7,12 +7,12 @@ use serde_json::Value;
 
 use super::contexts::ContextSearch;
 use super::subject::SetupSubject;
-use crate::kubernetes::{KubeOptions, ReadDetail, ReadRequest};
-use crate::kustomize::files::Files as _;
-use crate::model::object::ObjectId;
-use crate::report::{FileOutcome, InitFile};
-use crate::setup::Program;
-use crate::threads::parallel;
+use leeward_adapters::kubernetes::{KubeOptions, ReadDetail, ReadRequest};
+use leeward_kustomize::files::Files as _;
+use leeward_core::model::object::ObjectId;
+use leeward_core::report::{FileOutcome, InitFile};
+use leeward_core::setup::Program;
+use leeward_adapters::threads::parallel;
 
 /// How far the files of `init` have come on their way to the base branch.
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -3,9 +3,9 @@
 
 use std::collections::BTreeSet;
 
-use crate::model::config::HelmValuesEntry;
-use crate::setup::{FoundSource, SourceKind, declare_from_sites};
-use crate::source_proof::Declaration;
+use leeward_core::model::config::HelmValuesEntry;
+use leeward_core::setup::{FoundSource, SourceKind, declare_from_sites};
+use leeward_core::source_proof::Declaration;
 
 const ANSWERS: &str = "y = yes, n = it is not deployed at all, Enter = leave it open";
 

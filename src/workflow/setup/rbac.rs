@@ -8,22 +8,22 @@ use anyhow::Context as _;
 use super::drill::{DrillManifests, drill_deployments, drill_manifests};
 use super::jobs::{has_overlay, read_cronjobs, read_existing};
 use super::subject::SetupSubject;
-use crate::failure::{Failure, refused, usage};
-use crate::fleet::context_hint;
-use crate::forge::{ForgeKind, Project};
-use crate::git::{Repository, Tree};
-use crate::kustomize::files::Files as _;
-use crate::model::cluster::Cluster;
-use crate::model::config::Config;
-use crate::model::finding::ids;
-use crate::model::percent;
-use crate::render::rbac::{
+use leeward_core::failure::{Failure, refused, usage};
+use leeward_core::fleet::context_hint;
+use leeward_adapters::forge::{ForgeKind, Project};
+use leeward_adapters::git::{Repository, Tree};
+use leeward_kustomize::files::Files as _;
+use leeward_core::model::cluster::Cluster;
+use leeward_core::model::config::Config;
+use leeward_core::model::finding::ids;
+use leeward_core::model::percent;
+use leeward_core::render::rbac::{
     CronJobScript, PodAccess, ScriptOptions, SecretStore, SiteRoles, render_cronjob_script,
     render_manifests, render_script_with,
 };
-use crate::render::setup::{CRONJOB_FILE, CronJobSet};
-use crate::report::abbreviate_list;
-use crate::setup::{
+use leeward_core::render::setup::{CRONJOB_FILE, CronJobSet};
+use leeward_core::report::abbreviate_list;
+use leeward_core::setup::{
     Account, CiSystem, DeployedKinds, ResourceCatalog, has_unresolved_secret, namespace_access,
 };
 use crate::state::config::{
@@ -31,7 +31,7 @@ use crate::state::config::{
 };
 use crate::state::unread::live_cluster_keys;
 use crate::state::{BuildOptions, RepositoryOptions, Workspace};
-use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand};
+use leeward_core::suggestion::{Flag, Hint, Subcommand, SuggestedCommand};
 use crate::workflow::shared::root_contexts::{RootContext, find_contexts};
 
 #[derive(Debug, Clone)]

@@ -1,12 +1,12 @@
 //! Tells the user what the schedule of `advance` costs, and how to start or change it.
 
 use super::step::step;
-use crate::forge::ForgeKind;
-use crate::report::SetupStep;
-use crate::setup::{
+use leeward_adapters::forge::ForgeKind;
+use leeward_core::report::SetupStep;
+use leeward_core::setup::{
     AdvanceSchedule, CHECK_SCHEDULE, CiSystem, GITLAB_JOBS_FILE, Interval, Scheduler,
 };
-use crate::suggestion::{Flag, Subcommand, SuggestedCommand};
+use leeward_core::suggestion::{Flag, Subcommand, SuggestedCommand};
 
 /// The schedule that this run has chosen, and the files that contain one.
 pub(super) struct WrittenSchedule {

@@ -10,11 +10,11 @@ use super::contexts::ContextSearch;
 use super::questions::{Prompt, settle};
 use super::sources::find_sources;
 use super::subject::SetupSubject;
-use crate::kustomize::encoding;
-use crate::model::config::Config;
-use crate::render::setup::{NewFile, add_declarations};
-use crate::setup::FoundSource;
-use crate::source_proof::{Declaration, Provenance};
+use leeward_kustomize::encoding;
+use leeward_core::model::config::Config;
+use leeward_core::render::setup::{NewFile, add_declarations};
+use leeward_core::setup::FoundSource;
+use leeward_core::source_proof::{Declaration, Provenance};
 use crate::state::config::find_work_tree_config;
 
 /// The sources of a repository, and the new entries for its `leeward.yaml`.

@@ -1,7 +1,7 @@
 //! Creates one of the steps that `leeward init` leaves to the user.
 
-use crate::report::SetupStep;
-use crate::suggestion::Hint;
+use leeward_core::report::SetupStep;
+use leeward_core::suggestion::Hint;
 
 pub(super) fn step(
     description: impl Into<String>,

@@ -9,18 +9,18 @@ use super::progress::{FileProgress, SetupProgress};
 use super::schedule_steps::{WrittenSchedule, cronjob_command};
 use super::settlement::Settlement;
 use super::step::step;
-use crate::forge::ForgeKind;
-use crate::model::config::Config;
-use crate::model::drill;
-use crate::model::object::ObjectId;
-use crate::report::{InitFile, Requirement, RequirementKind, SetupStep};
-use crate::setup::{
+use leeward_adapters::forge::ForgeKind;
+use leeward_core::model::config::Config;
+use leeward_core::model::drill;
+use leeward_core::model::object::ObjectId;
+use leeward_core::report::{InitFile, Requirement, RequirementKind, SetupStep};
+use leeward_core::setup::{
     Account, CiSystem, ContextChoice, ContextSource, GITLAB_ENTRY_FILE, GITLAB_JOBS_FILE,
     PinnedArchive, Program, Scheduler,
 };
-use crate::source_proof::{Declaration, Provenance};
+use leeward_core::source_proof::{Declaration, Provenance};
 use crate::state::RepositoryOptions;
-use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, quoted};
+use leeward_core::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, quoted};
 
 /// The `leeward.yaml` that this run has drafted.
 pub(super) struct WrittenDraft {

@@ -1,27 +1,27 @@
 //! Reads what the setup needs to know about a repository: its clusters, the objects that it
 //! deploys, and its settings.
 
-use crate::builder::Builder;
-use crate::discovery::{Root, any_manifest_contains};
-use crate::failure::{Failure, refused};
-use crate::fleet::Fleet;
-use crate::forge::{ForgeEnvironment, ForgeKind, Project};
-use crate::git::{Base, Repository};
-use crate::kustomize::files::Files as _;
-use crate::kustomize::restrict::Restrictor;
-use crate::model::cluster::Cluster;
-use crate::model::config::Config;
-use crate::model::finding::Finding;
-use crate::model::git_address::GitAddress;
-use crate::model::object::Object;
-use crate::report::abbreviate_list;
-use crate::setup::{
+use leeward_adapters::builder::Builder;
+use leeward_core::discovery::{Root, any_manifest_contains};
+use leeward_core::failure::{Failure, refused};
+use leeward_core::fleet::Fleet;
+use leeward_adapters::forge::{ForgeEnvironment, ForgeKind, Project};
+use leeward_adapters::git::{Base, Repository};
+use leeward_kustomize::files::Files as _;
+use leeward_kustomize::restrict::Restrictor;
+use leeward_core::model::cluster::Cluster;
+use leeward_core::model::config::Config;
+use leeward_core::model::finding::Finding;
+use leeward_core::model::git_address::GitAddress;
+use leeward_core::model::object::Object;
+use leeward_core::report::abbreviate_list;
+use leeward_core::setup::{
     GitHubEnvironment, Registry, account_namespace, parse_branch, warn_unwatched_clusters,
 };
 use crate::state::config::{ConfigFile, find_work_tree_config, read_committed_config};
 use crate::state::unread::{UnreadReason, UnreadSource, live_cluster_keys};
 use crate::state::{Deployment, RepositoryOptions, Sites, Workspace};
-use crate::suggestion::{Flag, Subcommand, SuggestedCommand, placeholder};
+use leeward_core::suggestion::{Flag, Subcommand, SuggestedCommand, placeholder};
 use crate::workflow::shared::broken_roots::unbuildable_root_warning;
 
 /// A root with the objects that it builds.

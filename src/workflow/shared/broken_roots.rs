@@ -1,11 +1,11 @@
 //! The advice for a root that does not build.
 
-use crate::errors::to_failure;
-use crate::failure::Failure;
-use crate::model::finding::{Finding, ids};
-use crate::model::path::RepoPath;
+use leeward_adapters::errors::to_failure;
+use leeward_core::failure::Failure;
+use leeward_core::model::finding::{Finding, ids};
+use leeward_core::model::path::RepoPath;
 use crate::state::RepositoryOptions;
-use crate::suggestion::{Hint, Subcommand, SuggestedCommand};
+use leeward_core::suggestion::{Hint, Subcommand, SuggestedCommand};
 
 /// Reports that the clusters of a root could not be read. Unless the error has its own fix, the hint
 /// shows the build.

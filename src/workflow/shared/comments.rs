@@ -4,11 +4,11 @@
 use std::time::Duration;
 
 use super::forges::{connect, detect_project};
-use crate::failure::external;
-use crate::forge::{CommentCounts, Forge, ForgeEnvironment, ForgeKind, Marker, comment_name};
-use crate::git::{Remote, Repository};
-use crate::report::Report;
-use crate::suggestion::{Flag, Hint, placeholder};
+use leeward_core::failure::external;
+use leeward_adapters::forge::{CommentCounts, Forge, ForgeEnvironment, ForgeKind, Marker, comment_name};
+use leeward_adapters::git::{Remote, Repository};
+use leeward_core::report::Report;
+use leeward_core::suggestion::{Flag, Hint, placeholder};
 
 pub(crate) struct CommentRequest<'a> {
     /// `None` selects the default remote.

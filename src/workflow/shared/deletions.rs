@@ -3,14 +3,14 @@
 use jiff::Timestamp;
 
 use super::integrity::BackupChecker;
-use crate::backups::{DeletionPlan, DeletionReview, IncidentFacts, LeftBinlogs};
-use crate::integrity::{CheckedBackup, binlog_key_prefix};
-use crate::kubernetes::{KubeClient, ListRequest};
-use crate::model::backup::Storage;
-use crate::model::cluster::ClusterId;
-use crate::model::live::RequestError;
-use crate::model::object::{PXC_GROUP, RESTORE_KIND};
-use crate::model::observed::RestoreObject;
+use leeward_core::backups::{DeletionPlan, DeletionReview, IncidentFacts, LeftBinlogs};
+use leeward_core::integrity::{CheckedBackup, binlog_key_prefix};
+use leeward_adapters::kubernetes::{KubeClient, ListRequest};
+use leeward_core::model::backup::Storage;
+use leeward_core::model::cluster::ClusterId;
+use leeward_core::model::live::RequestError;
+use leeward_core::model::object::{PXC_GROUP, RESTORE_KIND};
+use leeward_core::model::observed::RestoreObject;
 use crate::state::Deployment;
 use crate::state::sites::LiveCluster;
 

@@ -5,15 +5,15 @@
 
 use std::time::Duration;
 
-use crate::failure::Failure;
-use crate::forge::{
+use leeward_core::failure::Failure;
+use leeward_adapters::forge::{
     Forge, ForgeEnvironment, ForgeKind, Project, PullRequest, PullRequestAction, PullRequestState,
     Token,
 };
-use crate::git::{Remote, Repository};
-use crate::report::PullRequestResult;
+use leeward_adapters::git::{Remote, Repository};
+use leeward_core::report::PullRequestResult;
 use crate::state::settings::Settings;
-use crate::suggestion::{Arguments, Flag};
+use leeward_core::suggestion::{Arguments, Flag};
 
 /// Returns the remote's project on its forge. `kind` overrides the detected type of forge.
 pub(crate) fn detect_project(

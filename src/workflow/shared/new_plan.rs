@@ -1,9 +1,9 @@
 //! Asks for a new review after leeward has changed an open pull request. A forge may keep an approval
 //! when the branch moves.
 
-use crate::forge::{Forge, comment_name};
-use crate::git::Commit;
-use crate::report::new_plan_comment;
+use leeward_adapters::forge::{Forge, comment_name};
+use leeward_adapters::git::Commit;
+use leeward_core::report::new_plan_comment;
 
 const COMMENT_KIND: &str = "new-plan";
 

@@ -8,11 +8,11 @@ use std::path::Path;
 use anyhow::Context as _;
 use serde_json::Value;
 
-use crate::failure::{external, refused};
-use crate::system::atomic_file::{PendingFile, WriteMode};
+use leeward_core::failure::{external, refused};
+use leeward_adapters::system::atomic_file::{PendingFile, WriteMode};
 
-use crate::report::{Report as _, VerdictListReport, VerdictReport};
-use crate::suggestion::{Flag, Hint, placeholder};
+use leeward_core::report::{Report as _, VerdictListReport, VerdictReport};
+use leeward_core::suggestion::{Flag, Hint, placeholder};
 
 /// The size limit for a saved verdict, which takes about 4 KiB for each cluster. No more than this
 /// is read of an existing file to recognize earlier output.

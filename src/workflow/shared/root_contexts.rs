@@ -2,12 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::discovery::{Root, Site};
-use crate::fleet::Fleet;
-use crate::model::cluster::ClusterId;
-use crate::model::config::Config;
-use crate::model::path::RepoPath;
-use crate::preview::changed_roots::ChangedRoot;
+use leeward_core::discovery::{Root, Site};
+use leeward_core::fleet::Fleet;
+use leeward_core::model::cluster::ClusterId;
+use leeward_core::model::config::Config;
+use leeward_core::model::path::RepoPath;
+use leeward_core::preview::changed_roots::ChangedRoot;
 use crate::state::Deployment;
 
 /// The source of a root's live objects.

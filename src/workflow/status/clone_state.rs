@@ -1,10 +1,10 @@
 //! Reports that the clone may not show the present state. `status` never fetches.
 
 use super::pull_requests::PullRequests;
-use crate::git::Repository;
-use crate::model::finding::{Finding, ids};
+use leeward_adapters::git::Repository;
+use leeward_core::model::finding::{Finding, ids};
 use crate::state::incidents::IncidentRecord;
-use crate::suggestion::SuggestedCommand;
+use leeward_core::suggestion::SuggestedCommand;
 
 pub(super) fn check_clone(
     repository: &Repository,

@@ -5,12 +5,12 @@
 use std::collections::BTreeSet;
 
 use super::incident_clusters::IncidentClusters;
-use crate::model::cluster::ClusterId;
-use crate::model::finding::Finding;
-use crate::model::incident::{IncidentCluster, Stage};
-use crate::report::IncidentGitState;
+use leeward_core::model::cluster::ClusterId;
+use leeward_core::model::finding::Finding;
+use leeward_core::model::incident::{IncidentCluster, Stage};
+use leeward_core::report::IncidentGitState;
 use crate::state::incidents::{IncidentRecord, IncidentsByCluster};
-use crate::verify::{self, HarmfulRevert};
+use leeward_core::verify::{self, HarmfulRevert};
 
 /// Marks the merged incidents whose overlay has no effect, whose cluster is gone, or whose root
 /// does not build.

@@ -4,14 +4,14 @@
 use std::collections::BTreeSet;
 
 use super::incident_clusters::IncidentClusters;
-use crate::failure::{Failure, refused};
-use crate::kustomize::restrict::Restrictor;
-use crate::lifecycle::BufferLinks;
-use crate::model::name::{closest_cluster_name, closest_name};
-use crate::model::selector::Selector;
+use leeward_core::failure::{Failure, refused};
+use leeward_kustomize::restrict::Restrictor;
+use leeward_core::lifecycle::BufferLinks;
+use leeward_core::model::name::{closest_cluster_name, closest_name};
+use leeward_core::model::selector::Selector;
 use crate::state::Workspace;
 use crate::state::incidents::IncidentRecord;
-use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
+use leeward_core::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
 
 /// The default selects all incidents.
 #[derive(Clone, Copy, Default)]

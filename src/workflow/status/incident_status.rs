@@ -10,22 +10,22 @@ use super::incident_clusters::IncidentClusters;
 use super::live::LiveClusters;
 use super::pull_requests::PullRequests;
 use super::rollout::rollout;
-use crate::diagnose::clock::{self, ClockFacts, ReplacedSchedule};
-use crate::git::{Base, Repository};
-use crate::lifecycle::{first_in_chain, has_resume_stage};
-use crate::model::backup::{BackupSpec, Schedule};
-use crate::model::binlog::BinlogExpiry;
-use crate::model::finding::Finding;
-use crate::model::incident::{Action, Incident, Stage};
-use crate::model::repair::RepairSettings;
-use crate::next_step::status::{IncidentProgress, StageEvidence, StatusRow, list_commands};
-use crate::next_step::{FlagOrder, Invocation, Step};
-use crate::redact;
-use crate::report::{ClockReport, IncidentGitState, IncidentStatus, LiveStatus};
+use leeward_core::diagnose::clock::{self, ClockFacts, ReplacedSchedule};
+use leeward_adapters::git::{Base, Repository};
+use leeward_core::lifecycle::{first_in_chain, has_resume_stage};
+use leeward_core::model::backup::{BackupSpec, Schedule};
+use leeward_core::model::binlog::BinlogExpiry;
+use leeward_core::model::finding::Finding;
+use leeward_core::model::incident::{Action, Incident, Stage};
+use leeward_core::model::repair::RepairSettings;
+use leeward_core::next_step::status::{IncidentProgress, StageEvidence, StatusRow, list_commands};
+use leeward_core::next_step::{FlagOrder, Invocation, Step};
+use leeward_core::redact;
+use leeward_core::report::{ClockReport, IncidentGitState, IncidentStatus, LiveStatus};
 use crate::state::incidents::{
     IncidentRecord, IncidentsByCluster, branch_name, file_history_command, find_backup_bounds,
 };
-use crate::suggestion::Hint;
+use leeward_core::suggestion::Hint;
 
 /// Everything that `status` has read.
 pub(super) struct StatusSources<'a> {

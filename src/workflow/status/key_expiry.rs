@@ -3,10 +3,10 @@
 
 use jiff::Timestamp;
 
-use crate::discovery;
-use crate::model::finding::Finding;
-use crate::model::incident::EXPIRY_ANNOTATION;
-use crate::readiness::warn_expiring_keys;
+use leeward_core::discovery;
+use leeward_core::model::finding::Finding;
+use leeward_core::model::incident::EXPIRY_ANNOTATION;
+use leeward_core::readiness::warn_expiring_keys;
 use crate::state::Deployment;
 
 /// Returns a warning for each key in use that has expired or expires soon.

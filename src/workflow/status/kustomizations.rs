@@ -6,10 +6,10 @@
 
 use std::collections::BTreeMap;
 
-use crate::discovery::CreatedKustomization;
-use crate::kustomize::files::Files as _;
-use crate::model::finding::Finding;
-use crate::model::path::RepoPath;
+use leeward_core::discovery::CreatedKustomization;
+use leeward_kustomize::files::Files as _;
+use leeward_core::model::finding::Finding;
+use leeward_core::model::path::RepoPath;
 use crate::state::Deployment;
 use crate::state::incidents::IncidentRecord;
 

@@ -26,8 +26,8 @@ mod stored_backups;
 
 use jiff::Timestamp;
 
-use crate::failure::Failure;
-use crate::report::{FindingReport, StatusReport};
+use leeward_core::failure::Failure;
+use leeward_core::report::{FindingReport, StatusReport};
 use crate::state::Workspace;
 use crate::state::incidents::REMOVAL_SEARCH_PERIOD;
 use incident_status::StatusSources;

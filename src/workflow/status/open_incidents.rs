@@ -2,12 +2,12 @@
 
 use super::review::IncidentReview;
 use super::rollout::rollout_in_base;
-use crate::advance::controller::OpenIncident;
-use crate::git::Repository;
-use crate::lifecycle::{BackupEvidence, Rollout, first_in_chain};
-use crate::model::incident::Stage;
-use crate::redact;
-use crate::report::ProposalStatus;
+use leeward_core::advance::controller::OpenIncident;
+use leeward_adapters::git::Repository;
+use leeward_core::lifecycle::{BackupEvidence, Rollout, first_in_chain};
+use leeward_core::model::incident::Stage;
+use leeward_core::redact;
+use leeward_core::report::ProposalStatus;
 use crate::state::incidents::IncidentRecord;
 
 impl IncidentReview {

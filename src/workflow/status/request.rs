@@ -2,10 +2,10 @@
 
 use super::pull_requests::PullRequestLookup;
 use super::stored_backups::KeyOptions;
-use crate::diagnose::clock::BucketRules;
-use crate::kubernetes::KubeOptions;
-use crate::kustomize::restrict::Restrictor;
-use crate::model::binlog::BinlogExpiry;
+use leeward_core::diagnose::clock::BucketRules;
+use leeward_adapters::kubernetes::KubeOptions;
+use leeward_kustomize::restrict::Restrictor;
+use leeward_core::model::binlog::BinlogExpiry;
 use crate::state::RepositoryOptions;
 
 pub(crate) struct StatusRequest {

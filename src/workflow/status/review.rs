@@ -9,14 +9,14 @@ use super::filter::{self, IncidentFilter};
 use super::incident_clusters::IncidentClusters;
 use super::pull_requests::{PullRequestLookup, PullRequests};
 use super::{drift, effect, key_expiry, kustomizations};
-use crate::failure::{Failure, refused};
-use crate::model::cluster::ClusterId;
-use crate::model::finding::{Finding, ids};
-use crate::report::IncidentGitState;
+use leeward_core::failure::{Failure, refused};
+use leeward_core::model::cluster::ClusterId;
+use leeward_core::model::finding::{Finding, ids};
+use leeward_core::report::IncidentGitState;
 use crate::state::incidents::{IncidentList, IncidentRecord, Incidents, IncidentsByCluster};
 use crate::state::{RepositoryOptions, Workspace};
-use crate::suggestion::SuggestedCommand;
-use crate::verify::RemovedIncident;
+use leeward_core::suggestion::SuggestedCommand;
+use leeward_core::verify::RemovedIncident;
 
 pub(crate) struct IncidentReview {
     /// One for each selected cluster of each selected incident, oldest first.

@@ -1,7 +1,7 @@
 //! Derives from the record of an incident how far its change is deployed.
 
-use crate::lifecycle::{BackupEvidence, Rollout};
-use crate::report::IncidentGitState;
+use leeward_core::lifecycle::{BackupEvidence, Rollout};
+use leeward_core::report::IncidentGitState;
 use crate::state::incidents::IncidentRecord;
 
 /// Returns how far the incident's change is deployed, or `None` if the incident file is unreadable.

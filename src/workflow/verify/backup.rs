@@ -12,13 +12,13 @@ use serde_json::Value;
 
 use super::BackupSelection;
 use super::reader::{PollReader, is_transient};
-use crate::kubernetes::CreateOutcome;
-use crate::model::live::{ErrorReason, ReadResult, RequestError};
-use crate::model::object::{BACKUP_KIND, PXC_GROUP};
-use crate::model::observed::{BackupObject, BackupState, ClusterState, JobState};
-use crate::report::CheckedBackup;
-use crate::suggestion::{Flag, Hint, placeholder};
-use crate::verify::{
+use leeward_adapters::kubernetes::CreateOutcome;
+use leeward_core::model::live::{ErrorReason, ReadResult, RequestError};
+use leeward_core::model::object::{BACKUP_KIND, PXC_GROUP};
+use leeward_core::model::observed::{BackupObject, BackupState, ClusterState, JobState};
+use leeward_core::report::CheckedBackup;
+use leeward_core::suggestion::{Flag, Hint, placeholder};
+use leeward_core::verify::{
     self, BackupChoice, BackupCreation, BackupPods, ExpectedChange, FollowedBackup,
 };
 

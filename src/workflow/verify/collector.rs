@@ -6,11 +6,11 @@ use jiff::{SignedDuration, Timestamp};
 use serde_json::Value;
 
 use super::reader::PollReader;
-use crate::kubernetes::ContainerInstance;
-use crate::model::live::{ErrorReason, RequestError};
-use crate::model::observed::{ContainerState, PodState};
-use crate::model::version::Quirk;
-use crate::verify::{
+use leeward_adapters::kubernetes::ContainerInstance;
+use leeward_core::model::live::{ErrorReason, RequestError};
+use leeward_core::model::observed::{ContainerState, PodState};
+use leeward_core::model::version::Quirk;
+use leeward_core::verify::{
     self, CollectorFailure, CollectorPod, DesiredCluster, FailingPod, MIN_COLLECTOR_UPTIME,
 };
 

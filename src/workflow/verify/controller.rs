@@ -4,11 +4,11 @@
 use jiff::Timestamp;
 
 use super::reader::PollReader;
-use crate::kubernetes::ReadDetail;
-use crate::model::object::ObjectId;
-use crate::model::observed::ClusterState;
-use crate::preview;
-use crate::verify::{DesiredCluster, flux_source_ids, is_controller_object};
+use leeward_adapters::kubernetes::ReadDetail;
+use leeward_core::model::object::ObjectId;
+use leeward_core::model::observed::ClusterState;
+use leeward_core::preview;
+use leeward_core::verify::{DesiredCluster, flux_source_ids, is_controller_object};
 
 /// Loads the controller's objects and the cluster into the reader's cache. Returns the cluster if
 /// it was found.

@@ -3,20 +3,20 @@
 use anyhow::Context as _;
 
 use super::BuildOverrides;
-use crate::builder::Builder;
-use crate::discovery::Root;
-use crate::failure::{Failure, refused};
-use crate::model::cluster::{Cluster, NAMESPACE_HINT};
-use crate::model::incident::IncidentCluster;
-use crate::model::live::ResourceScope;
-use crate::model::object::{Object, ObjectId};
-use crate::model::path::RepoPath;
-use crate::model::version::Version;
-use crate::preview::{self, RootChange};
+use leeward_adapters::builder::Builder;
+use leeward_core::discovery::Root;
+use leeward_core::failure::{Failure, refused};
+use leeward_core::model::cluster::{Cluster, NAMESPACE_HINT};
+use leeward_core::model::incident::IncidentCluster;
+use leeward_core::model::live::ResourceScope;
+use leeward_core::model::object::{Object, ObjectId};
+use leeward_core::model::path::RepoPath;
+use leeward_core::model::version::Version;
+use leeward_core::preview::{self, RootChange};
 use crate::state::Deployment;
 use crate::state::deployment::{apply_flux_changes, read_clusters};
-use crate::suggestion::{Flag, Hint, placeholder};
-use crate::verify::DesiredCluster;
+use leeward_core::suggestion::{Flag, Hint, placeholder};
+use leeward_core::verify::DesiredCluster;
 
 pub(super) fn build_desired_cluster(
     deployment: &Deployment,

@@ -6,12 +6,12 @@ use anyhow::Context as _;
 
 use super::PollOptions;
 use super::desired::build_desired_cluster;
-use crate::fleet::Fleet;
-use crate::git::Base;
+use leeward_core::fleet::Fleet;
+use leeward_adapters::git::Base;
 use crate::state::incidents::Proposal;
 use crate::state::{Deployment, Workspace};
-use crate::threads::memo::Memo;
-use crate::verify::{self, Check, DesiredCluster, ExpectedChange, MergedState};
+use leeward_adapters::threads::memo::Memo;
+use leeward_core::verify::{self, Check, DesiredCluster, ExpectedChange, MergedState};
 
 pub(super) struct GitSnapshot<'a> {
     pub(super) options: &'a PollOptions,

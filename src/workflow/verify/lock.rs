@@ -5,11 +5,11 @@ use std::cell::Cell;
 
 use super::backup::BACKUP_CONTAINER;
 use super::reader::PollReader;
-use crate::model::live::{ReadResult, RequestError};
-use crate::model::object::ObjectId;
-use crate::model::observed::{BackupObject, ClusterState, JobState, LeaseState};
-use crate::model::version::Quirk;
-use crate::verify::{self, BackupLock, Check, DesiredCluster, ExpectedChange, LockHolder};
+use leeward_core::model::live::{ReadResult, RequestError};
+use leeward_core::model::object::ObjectId;
+use leeward_core::model::observed::{BackupObject, ClusterState, JobState, LeaseState};
+use leeward_core::model::version::Quirk;
+use leeward_core::verify::{self, BackupLock, Check, DesiredCluster, ExpectedChange, LockHolder};
 
 pub(super) fn read_lock(
     reader: &mut PollReader<'_>,

@@ -9,14 +9,14 @@ use super::proposals::ProposalState;
 use super::verifier::Verifier;
 use super::wait::PollTimer;
 use super::{BackupSelection, BuildOverrides, PollOptions, report, stored_backup};
-use crate::errors::to_failure;
-use crate::failure::Failure;
-use crate::kubernetes::{KubeOptions, ReadDetail};
-use crate::model::incident::IncidentCluster;
-use crate::report::VerdictReport;
+use leeward_adapters::errors::to_failure;
+use leeward_core::failure::Failure;
+use leeward_adapters::kubernetes::{KubeOptions, ReadDetail};
+use leeward_core::model::incident::IncidentCluster;
+use leeward_core::report::VerdictReport;
 use crate::state::incidents::{ClusterScope, ProposalQuery, Proposals};
 use crate::state::{RepositoryOptions, Workspace};
-use crate::suggestion::Arguments;
+use leeward_core::suggestion::Arguments;
 use crate::workflow::shared::integrity::CheckOptions;
 
 pub(crate) struct MergedStageCheck<'a> {

@@ -37,11 +37,11 @@ mod wait;
 
 use jiff::Timestamp;
 
-use crate::failure::{Failure, refused};
-use crate::model::incident::IncidentCluster;
-use crate::report::{Report, VerdictListReport, VerdictReport, abbreviate_list};
+use leeward_core::failure::{Failure, refused};
+use leeward_core::model::incident::IncidentCluster;
+use leeward_core::report::{Report, VerdictListReport, VerdictReport, abbreviate_list};
 use crate::state::Workspace;
-use crate::suggestion::{Flag, Hint};
+use leeward_core::suggestion::{Flag, Hint};
 use crate::workflow::shared::output_files::{self, OutputKind};
 use run::FinishedRun;
 

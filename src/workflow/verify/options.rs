@@ -1,7 +1,7 @@
 //! The settings of a poll, which `verify` and `advance` have in common.
 
-use crate::kubernetes::{KubeOptions, ReadDetail};
-use crate::kustomize::restrict::Restrictor;
+use leeward_adapters::kubernetes::{KubeOptions, ReadDetail};
+use leeward_kustomize::restrict::Restrictor;
 
 pub(crate) struct PollOptions {
     pub(crate) overrides: BuildOverrides,

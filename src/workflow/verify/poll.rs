@@ -16,15 +16,15 @@ use super::reader::PollReader;
 use super::shared_reads::SharedReads;
 use super::stored_backup::StoredBackupCheck;
 use super::{BackupSelection, PollOptions, controller, lock, operator};
-use crate::integrity::Restorability;
-use crate::kubernetes::{KubeClient, KubeOptions, WatchedObject};
-use crate::model::live::{ReadResult, RequestError};
-use crate::model::object::BACKUP_KIND;
-use crate::model::observed::{BackupObject, ClusterState};
-use crate::report::CheckedBackup;
+use leeward_core::integrity::Restorability;
+use leeward_adapters::kubernetes::{KubeClient, KubeOptions, WatchedObject};
+use leeward_core::model::live::{ReadResult, RequestError};
+use leeward_core::model::object::BACKUP_KIND;
+use leeward_core::model::observed::{BackupObject, ClusterState};
+use leeward_core::report::CheckedBackup;
 use crate::state::Declared;
 use crate::state::sites::{LiveCluster, check_identity};
-use crate::verify::{
+use leeward_core::verify::{
     self, ApplyStatus, BackupCreation, BackupPods, Check, CollectorDeployment, CollectorPod,
     ExpectedCollector, FollowedBackup, ObservedCheckInput, Outcome, ReleaseRollout, SpecComparison,
     Verdict,

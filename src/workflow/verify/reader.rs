@@ -7,13 +7,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
-use crate::kubernetes::{
+use leeward_adapters::kubernetes::{
     ContainerInstance, KubeClient, ListRequest, LogRequest, ReadDetail, ReadRequest, WatchedObject,
 };
-use crate::model::live::{ErrorReason, LiveData, ReadResult, RequestError};
-use crate::model::object::{ObjectId, PXC_GROUP};
-use crate::model::observed::PodState;
-use crate::verify::{FailingPod, PodHealth, explain_crash};
+use leeward_core::model::live::{ErrorReason, LiveData, ReadResult, RequestError};
+use leeward_core::model::object::{ObjectId, PXC_GROUP};
+use leeward_core::model::observed::PodState;
+use leeward_core::verify::{FailingPod, PodHealth, explain_crash};
 
 const LOG_TAIL_LINES: u64 = 4000;
 const MAX_LOG_BYTES: usize = 1 << 20;

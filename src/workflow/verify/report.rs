@@ -4,14 +4,14 @@ use super::run::{FinishedCluster, FinishedRun};
 use super::site::PolledCluster;
 use super::summary::summarize;
 use super::{PollOptions, VerifyRequest};
-use crate::errors::to_failure;
-use crate::report::{
+use leeward_adapters::errors::to_failure;
+use leeward_core::report::{
     ClusterVerdict, VerdictListReport, VerdictReport, VerifiedCluster, suggest_after_verify,
 };
 use crate::state::RepositoryOptions;
 use crate::state::sites::access_for;
-use crate::suggestion::{Flag, Hint};
-use crate::verify::Outcome;
+use leeward_core::suggestion::{Flag, Hint};
+use leeward_core::verify::Outcome;
 
 pub(super) fn single_report(
     request: &VerifyRequest,

@@ -4,9 +4,9 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use super::PollOptions;
-use crate::integrity::Depth;
+use leeward_core::integrity::Depth;
 use crate::state::incidents::ProposalQuery;
-use crate::suggestion::Arguments;
+use leeward_core::suggestion::Arguments;
 use crate::workflow::shared::integrity::DownloadProgress;
 
 pub(crate) struct VerifyRequest {

@@ -3,17 +3,17 @@
 use std::path::Path;
 
 use super::poll::PollHistory;
-use crate::kubernetes::KubeClient;
-use crate::model::cluster::Cluster;
-use crate::model::deployer::Deployer;
-use crate::model::object::{Object, ObjectId};
-use crate::model::observed::{BackupObject, ClusterState};
-use crate::preview::restore::RestoreEvidence;
-use crate::readiness::RestoreRehearsal;
-use crate::render::restore::render_restores_with_comments;
-use crate::render::restore_steps::restore_steps_on_site;
+use leeward_adapters::kubernetes::KubeClient;
+use leeward_core::model::cluster::Cluster;
+use leeward_core::model::deployer::Deployer;
+use leeward_core::model::object::{Object, ObjectId};
+use leeward_core::model::observed::{BackupObject, ClusterState};
+use leeward_core::preview::restore::RestoreEvidence;
+use leeward_core::readiness::RestoreRehearsal;
+use leeward_core::render::restore::render_restores;
+use leeward_core::render::restore_steps::restore_steps_on_site;
 use crate::state::sites::ClusterStorages;
-use crate::verify::{DesiredCluster, ExpectedChange, RestoreCandidate, select_restores};
+use leeward_core::verify::{DesiredCluster, ExpectedChange, RestoreCandidate, select_restores};
 use crate::workflow::shared::integrity::BackupChecker;
 use crate::workflow::shared::output_files::{self, OutputKind};
 
@@ -78,7 +78,7 @@ pub(super) fn write(
     ));
 
     let manifests =
-        render_restores_with_comments(desired.name(), &desired.namespace, &restores, &comments)?;
+        render_restores(desired.name(), &desired.namespace, &restores, &comments)?;
     output_files::write(
         file,
         OutputKind::Restores,

@@ -8,10 +8,10 @@ use serde_json::Value;
 use super::controller::read_controllers_and_clusters;
 use super::operator::read_schemas;
 use super::reader::PollReader;
-use crate::kubernetes::KubeClient;
-use crate::model::live::ReadResult;
-use crate::model::object::ObjectId;
-use crate::verify::DesiredCluster;
+use leeward_adapters::kubernetes::KubeClient;
+use leeward_core::model::live::ReadResult;
+use leeward_core::model::object::ObjectId;
+use leeward_core::verify::DesiredCluster;
 
 #[derive(Default)]
 pub(super) struct SharedReads {

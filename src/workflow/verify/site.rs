@@ -10,11 +10,11 @@ use super::proposals::{ClusterInGit, ProposalState};
 use super::shared_reads::SharedReads;
 use super::wait::PollTimer;
 use super::{PollOptions, stored_backup};
-use crate::failure::{Failure, external};
-use crate::kubernetes::{KubeClient, KubeOptions};
-use crate::s3::StalledServers;
+use leeward_core::failure::{Failure, external};
+use leeward_adapters::kubernetes::{KubeClient, KubeOptions};
+use leeward_adapters::s3::StalledServers;
 use crate::state::Workspace;
-use crate::suggestion::Arguments;
+use leeward_core::suggestion::Arguments;
 use crate::workflow::shared::integrity::{BackupChecker, CheckOptions, StorageKeys};
 
 /// The last poll of a cluster.

@@ -10,7 +10,7 @@ use super::site::{IndexedResult, PendingCluster, Site};
 use super::verifier::fail_all;
 use super::wait::{self, STEP_TIMEOUT};
 use super::{VerifyRequest, restores};
-use crate::kubernetes::KubeClient;
+use leeward_adapters::kubernetes::KubeClient;
 
 pub(super) struct SiteWatch<'a, 'r> {
     pub(super) site: Site<'a>,

@@ -6,12 +6,12 @@ use jiff::Timestamp;
 use super::PollOptions;
 use super::git_snapshot::GitSnapshot;
 use super::poll::PollResult;
-use crate::integrity::Restorability;
-use crate::kubernetes::ReadDetail;
-use crate::model::observed::BackupObject;
+use leeward_core::integrity::Restorability;
+use leeward_adapters::kubernetes::ReadDetail;
+use leeward_core::model::observed::BackupObject;
 use crate::state::sites::ClusterStorages;
-use crate::suggestion::{Flag, Hint};
-use crate::verify::{self, Check, CheckName};
+use leeward_core::suggestion::{Flag, Hint};
+use leeward_core::verify::{self, Check, CheckName};
 use crate::workflow::shared::integrity::{BackupChecker, StorageKeys};
 
 /// Returns the keys that a poll may take from the Secrets of a cluster.

@@ -3,12 +3,12 @@
 use super::run::FinishedRun;
 use super::site::PolledCluster;
 use super::{BackupSelection, VerifyRequest};
-use crate::integrity::Restorability;
-use crate::kubernetes::ReadDetail;
-use crate::lifecycle::IncidentState;
-use crate::next_step::verify::{ClusterResult, VerifyRun};
-use crate::next_step::{BackupChoice, FlagOrder, Invocation, Keys};
-use crate::suggestion::Flag;
+use leeward_core::integrity::Restorability;
+use leeward_adapters::kubernetes::ReadDetail;
+use leeward_core::lifecycle::IncidentState;
+use leeward_core::next_step::verify::{ClusterResult, VerifyRun};
+use leeward_core::next_step::{BackupChoice, FlagOrder, Invocation, Keys};
+use leeward_core::suggestion::Flag;
 
 /// `polled` has the clusters with a verdict, and must not be empty.
 pub(super) fn summarize<'a>(

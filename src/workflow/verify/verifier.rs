@@ -9,16 +9,16 @@ use super::proposals::ProposalState;
 use super::shared_reads::SharedReads;
 use super::site::{IndexedResult, PendingCluster, PolledCluster, Site};
 use super::wait::PollTimer;
-use crate::errors::to_failure;
-use crate::failure::{Failure, refused};
-use crate::kubernetes::{KubeClient, KubeOptions};
-use crate::model::incident::Stage;
-use crate::model::name::closest_name;
+use leeward_adapters::errors::to_failure;
+use leeward_core::failure::{Failure, refused};
+use leeward_adapters::kubernetes::{KubeClient, KubeOptions};
+use leeward_core::model::incident::Stage;
+use leeward_core::model::name::closest_name;
 use crate::state::Workspace;
 use crate::state::incidents::Proposal;
 use crate::state::sites::access_for_single;
-use crate::suggestion::{ArgumentValue, Flag, Hint};
-use crate::threads::parallel;
+use leeward_core::suggestion::{ArgumentValue, Flag, Hint};
+use leeward_adapters::threads::parallel;
 use crate::workflow::shared::integrity::{CheckOptions, StorageKeys};
 
 /// What the polls of all sites have in common.

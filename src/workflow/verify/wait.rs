@@ -6,9 +6,9 @@ use std::time::{Duration, Instant};
 use jiff::Timestamp;
 
 use super::poll::PollResult;
-use crate::kubernetes::{KubeClient, WatchedObject};
-use crate::redact;
-use crate::verify::{CheckName, Outcome};
+use leeward_adapters::kubernetes::{KubeClient, WatchedObject};
+use leeward_core::redact;
+use leeward_core::verify::{CheckName, Outcome};
 
 /// The time limit for one poll, one build or the first fetch.
 pub(crate) const STEP_TIMEOUT: Duration = Duration::from_mins(1);

@@ -9,7 +9,7 @@
 
 use std::path::{Path, PathBuf};
 
-use leeward::kustomize::{
+use leeward_kustomize::{
     BuildError, Built, Cache, Extent, Memory, Options, Restrictor, Version, build, build_as,
 };
 

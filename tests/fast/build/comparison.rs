@@ -1,10 +1,10 @@
 //! Tests `--builder verify`, which runs both the built-in builder and kustomize, and fails if they
 //! disagree.
 
-use leeward::builder::{Builder, BuilderChoice, Extent};
-use leeward::failure::{FailureKind, kind_of};
-use leeward::kustomize::restrict::Restrictor;
-use leeward::model::path::RepoPath;
+use leeward_adapters::builder::{Builder, BuilderChoice, Extent};
+use leeward_core::failure::{FailureKind, kind_of};
+use leeward_kustomize::restrict::Restrictor;
+use leeward_core::model::path::RepoPath;
 
 use crate::support::kustomize_input::memory_tree;
 use crate::support::repo;

@@ -1,6 +1,6 @@
 //! The page and the metrics of `check`.
 
-use leeward::report::ReadinessReport;
+use leeward_core::report::ReadinessReport;
 use serde_json::Value;
 
 use crate::support::exit_code::{FOUND, USAGE};

@@ -2,9 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use clap::CommandFactory as _;
 use clap::{Arg, value_parser};
-use leeward::cli::CommandLine;
 
 use crate::support::exit_code::USAGE;
 use crate::support::gitops::FAILOVER;
@@ -27,7 +25,7 @@ struct Variable {
 }
 
 fn all_variables() -> BTreeMap<String, Variable> {
-    let program = CommandLine::command();
+    let program = leeward::command_definition();
     let mut variables: BTreeMap<String, Variable> = BTreeMap::new();
 
     for command in program.get_subcommands() {

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 
-use leeward::diagnose::{Cause, Diagnosis, Evidence, Scanner, Side, diagnose};
+use leeward_core::diagnose::{Cause, Diagnosis, Evidence, Scanner, Side, diagnose};
 
 /// The rules were written with the excerpts in `seen`. Those in `held` were held out.
 const PARTS: [&str; 2] = ["seen", "held"];

@@ -5,7 +5,7 @@
 
 use std::path::Path;
 
-use leeward::diagnose::{Cause, Confidence, Diagnosis, Evidence, Scanner, Side};
+use leeward_core::diagnose::{Cause, Confidence, Diagnosis, Evidence, Scanner, Side};
 use regex::Regex;
 
 use super::corpus::{all_excerpts, sorted_entries};
@@ -19,7 +19,7 @@ const BINLOG_END: &str =
 fn diagnose(log: &str) -> Diagnosis {
     let mut scanner = Scanner::new("log");
     scanner.feed(log.as_bytes());
-    leeward::diagnose::diagnose(&Evidence {
+    leeward_core::diagnose::diagnose(&Evidence {
         logs: vec![scanner.finish()],
         ..Evidence::default()
     })

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use leeward::diagnose::{Cause, Confidence, Side};
+use leeward_core::diagnose::{Cause, Confidence, Side};
 use regex::Regex;
 
 use super::corpus::{all_excerpts, diagnose_with_endpoints, sorted_entries};

@@ -1,6 +1,6 @@
 //! Tests how the client finds the pull request of a CI job in the variables of the runner.
 
-use leeward::forge::{ForgeEnvironment, Project};
+use leeward_adapters::forge::{ForgeEnvironment, Project};
 
 #[test]
 fn reads_the_pull_request_number_from_ci_variables() {

@@ -4,7 +4,7 @@
 //!
 //! The client is the user `bot`, and works on pull request 5.
 
-use leeward::forge::CommentCounts;
+use leeward_adapters::forge::CommentCounts;
 
 use crate::support::forge::fake::FakeForge;
 use crate::support::forge::fixture::{ErrorText, preview_parts};

@@ -1,6 +1,6 @@
 //! Tests the requests that the client sends to GitHub Enterprise.
 
-use leeward::forge::{ForgeKind, PullRequestSpec, ReopenPolicy};
+use leeward_adapters::forge::{ForgeKind, PullRequestSpec, ReopenPolicy};
 use serde_json::json;
 
 use crate::support::forge::fake::FakeForge;

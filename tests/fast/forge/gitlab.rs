@@ -1,7 +1,7 @@
 //! Tests the requests that the client sends to GitLab, which takes reviewers by id and marks drafts
 //! in the title.
 
-use leeward::forge::{ForgeKind, PullRequestSpec, ReopenPolicy};
+use leeward_adapters::forge::{ForgeKind, PullRequestSpec, ReopenPolicy};
 use serde_json::json;
 
 use crate::support::forge::fake::{FakeForge, endpoints};

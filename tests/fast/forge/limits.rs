@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use leeward::forge::ForgeKind;
+use leeward_adapters::forge::ForgeKind;
 
 use crate::support::forge::fake::state::StoredPull;
 use crate::support::forge::fake::{FakeForge, endpoints};

@@ -1,4 +1,4 @@
-//! Tests of the forge adapter, `leeward::forge`. A forge is GitHub, GitLab or Gitea. All tests
+//! Tests of the forge adapter, `leeward_adapters::forge`. A forge is GitHub, GitLab or Gitea. All tests
 //! run against fake servers on loopback.
 
 mod ci_variables;

@@ -4,7 +4,7 @@
 //! The client is the user `bot`. It recognizes its pull request by the author and by the marker, a
 //! hidden HTML comment in the body.
 
-use leeward::forge::{PullRequestAction, PullRequestSpec, PullRequestState, ReopenPolicy};
+use leeward_adapters::forge::{PullRequestAction, PullRequestSpec, PullRequestState, ReopenPolicy};
 
 use crate::support::exit_code::REFUSED;
 use crate::support::forge::fake::FakeForge;
@@ -377,7 +377,7 @@ fn an_oversized_body_is_refused_and_a_long_title_is_shortened() {
         };
         let error = fake.open_or_update(&oversized_body).unwrap_err();
         assert_eq!(
-            i32::from(leeward::failure::kind_of(&error).exit_code()),
+            i32::from(leeward_core::failure::kind_of(&error).exit_code()),
             REFUSED
         );
 

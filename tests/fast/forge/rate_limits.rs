@@ -3,7 +3,7 @@
 
 use std::time::{Duration, Instant};
 
-use leeward::forge::{ForgeKind, PullRequestAction, ReopenPolicy};
+use leeward_adapters::forge::{ForgeKind, PullRequestAction, ReopenPolicy};
 
 use crate::support::forge::fake::FakeForge;
 use crate::support::forge::fake::responses::error_response;

@@ -1,6 +1,6 @@
 //! Review requests are repeated on each forge, and no earlier decision merges a new plan.
 
-use leeward::forge::{ForgeKind, PullRequestSpec};
+use leeward_adapters::forge::{ForgeKind, PullRequestSpec};
 
 use crate::support::forge::fake::FakeForge;
 use crate::support::forge::fake::state::StoredPull;

@@ -6,7 +6,7 @@
 use std::fs;
 use std::path::Path;
 
-use leeward::forge::ForgeKind;
+use leeward_adapters::forge::ForgeKind;
 use tempfile::TempDir;
 
 use crate::support::forge::fixture::CANARY;

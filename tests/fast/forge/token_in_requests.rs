@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use leeward::forge::{Forge, ForgeEnvironment, ForgeKind, Project, ReopenPolicy, Token};
+use leeward_adapters::forge::{Forge, ForgeEnvironment, ForgeKind, Project, ReopenPolicy, Token};
 use serde_json::json;
 
 use crate::support::forge::fake::FakeForge;

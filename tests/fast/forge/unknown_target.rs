@@ -1,7 +1,7 @@
 //! `propose --pr` merges a base into an existing branch only after the forge has shown that the
 //! branch's pull request goes to that base.
 
-use leeward::forge::ForgeKind;
+use leeward_adapters::forge::ForgeKind;
 
 use crate::support::exit_code::EXTERNAL;
 use crate::support::forge::fake::endpoints;

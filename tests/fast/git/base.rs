@@ -4,7 +4,7 @@
 //! `base(None)` chooses the default. `assert_fails` takes the kind of error, its hint, and parts of
 //! its message.
 
-use leeward::failure::FailureKind;
+use leeward_core::failure::FailureKind;
 
 use crate::support::git_adapter::fixture::{
     BRANCH, TestRepoExt as _, assert_fails, propose, sample_changes, sample_repo,

@@ -1,7 +1,7 @@
 //! Tests how the adapter reads from the history of the base whether a proposal was merged, squashed
 //! or reverted.
 
-use leeward::git::{ChangeStatus, Repository};
+use leeward_adapters::git::{ChangeStatus, Repository};
 
 use crate::support::git_adapter::fixture::{
     BRANCH, INCIDENT, OVERLAY, TestRepoExt as _, propose, sample_changes, sample_repo,

@@ -1,4 +1,4 @@
-//! Tests of the Git adapter, `leeward::git`. The `git` program sets up the repositories and checks
+//! Tests of the Git adapter, `leeward_adapters::git`. The `git` program sets up the repositories and checks
 //! the results.
 
 mod base;

@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 use std::process::Command;
 
-use leeward::kustomize::files::{Entry, Files as _};
+use leeward_kustomize::files::{Entry, Files as _};
 
 use crate::support::git;
 use crate::support::git_adapter::fixture::{TestRepoExt as _, sample_repo};

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use leeward::git::BranchUpdate;
+use leeward_adapters::git::BranchUpdate;
 
 use crate::git::child_process::{propose_command, run_child};
 use crate::support::git_adapter::fixture::{

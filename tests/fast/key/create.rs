@@ -6,7 +6,7 @@ use std::path::PathBuf;
 
 use clap::Parser as _;
 use leeward::cli::Cli;
-use leeward::suggestion::{Hint, Writes};
+use leeward_core::suggestion::{Hint, Writes};
 use serde_json::{Value, json};
 
 use crate::support::exit_code::{EXTERNAL, FOUND, REFUSED};
@@ -212,7 +212,7 @@ fn the_suggested_rerun_declares_that_it_writes_to_the_storage() {
 
     let error = leeward::commands::run(&cli, jiff::Timestamp::UNIX_EPOCH, &|_| {}).unwrap_err();
 
-    let Some(Hint::Command(rerun)) = leeward::failure::hint_of(&error) else {
+    let Some(Hint::Command(rerun)) = leeward_core::failure::hint_of(&error) else {
         panic!("{error:?}")
     };
     assert_eq!(rerun.args()[..2], ["leeward", "key"]);

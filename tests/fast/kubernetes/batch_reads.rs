@@ -5,9 +5,9 @@
 
 use std::collections::BTreeMap;
 
-use leeward::kubernetes::{ReadDetail, ReadRequest};
-use leeward::model::live::{Absence, ErrorReason, ReadResult};
-use leeward::model::object::ObjectId;
+use leeward_adapters::kubernetes::{ReadDetail, ReadRequest};
+use leeward_core::model::live::{Absence, ErrorReason, ReadResult};
+use leeward_core::model::object::ObjectId;
 use serde_json::{Value, json};
 
 use super::fixtures::{

@@ -7,9 +7,9 @@
 
 use std::time::{Duration, Instant};
 
-use leeward::kubernetes::{KubeClient, KubeOptions, ReadDetail};
-use leeward::model::live::{Absence, ErrorReason, ReadResult, RequestError};
-use leeward::suggestion::Hint;
+use leeward_adapters::kubernetes::{KubeClient, KubeOptions, ReadDetail};
+use leeward_core::model::live::{Absence, ErrorReason, ReadResult, RequestError};
+use leeward_core::suggestion::Hint;
 use serde_json::json;
 
 use super::fixtures::{

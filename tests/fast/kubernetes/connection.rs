@@ -6,9 +6,9 @@
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use leeward::failure::{FailureKind, hint_of, kind_of};
-use leeward::kubernetes::{KubeClient, KubeOptions, ReadDetail};
-use leeward::model::live::{ErrorReason, ReadResult, RequestError};
+use leeward_core::failure::{FailureKind, hint_of, kind_of};
+use leeward_adapters::kubernetes::{KubeClient, KubeOptions, ReadDetail};
+use leeward_core::model::live::{ErrorReason, ReadResult, RequestError};
 use tempfile::TempDir;
 
 use super::fixtures::{healthy_api, object_id, pxc_id, pxc_object, read_request};

@@ -1,9 +1,9 @@
 //! Server-side apply as a dry run, which must never change an object, and reading `OpenAPI`
 //! schemas.
 
-use leeward::kubernetes::DryRunRequest;
-use leeward::model::live::{ErrorReason, RequestError};
-use leeward::model::object::ObjectId;
+use leeward_adapters::kubernetes::DryRunRequest;
+use leeward_core::model::live::{ErrorReason, RequestError};
+use leeward_core::model::object::ObjectId;
 use serde_json::{Value, json};
 
 use super::fixtures::{

@@ -1,8 +1,8 @@
 //! How the client maps HTTP error statuses to a reason, a message and a hint, and which of them it
 //! retries.
 
-use leeward::kubernetes::ReadDetail;
-use leeward::model::live::{ErrorReason, ReadResult, RequestError};
+use leeward_adapters::kubernetes::ReadDetail;
+use leeward_core::model::live::{ErrorReason, ReadResult, RequestError};
 use serde_json::json;
 
 use super::fixtures::{

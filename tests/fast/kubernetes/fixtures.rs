@@ -5,9 +5,9 @@
 
 use std::time::Duration;
 
-use leeward::kubernetes::{KubeClient, KubeOptions, ReadDetail, ReadRequest};
-use leeward::model::live::{ReadResult, RequestError};
-use leeward::model::object::ObjectId;
+use leeward_adapters::kubernetes::{KubeClient, KubeOptions, ReadDetail, ReadRequest};
+use leeward_core::model::live::{ReadResult, RequestError};
+use leeward_core::model::object::ObjectId;
 use serde_json::{Value, json};
 
 use crate::support::http::Response;

@@ -1,8 +1,8 @@
 //! Listing the objects of a kind. A list is either complete or an error, and Secrets are never
 //! listed.
 
-use leeward::kubernetes::{ListRequest, ListResult};
-use leeward::model::live::{ErrorReason, RequestError};
+use leeward_adapters::kubernetes::{ListRequest, ListResult};
+use leeward_core::model::live::{ErrorReason, RequestError};
 use serde_json::{Value, json};
 
 use super::fixtures::{PXC_DISCOVERY_PATH, healthy_api, healthy_api_with, truncated_body};

@@ -1,7 +1,7 @@
 //! Reading container logs: request options, the size limit, errors and retries.
 
-use leeward::kubernetes::{ContainerInstance, LogRequest};
-use leeward::model::live::{ErrorReason, RequestError};
+use leeward_adapters::kubernetes::{ContainerInstance, LogRequest};
+use leeward_core::model::live::{ErrorReason, RequestError};
 use serde_json::json;
 
 use super::fixtures::{healthy_api_with, truncated_headers, typed_response};

@@ -1,4 +1,4 @@
-//! Tests of the Kubernetes client, `leeward::kubernetes`, against a fake API server that injects
+//! Tests of the Kubernetes client, `leeward_adapters::kubernetes`, against a fake API server that injects
 //! faults.
 
 mod batch_reads;

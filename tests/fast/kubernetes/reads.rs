@@ -4,9 +4,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use leeward::kubernetes::{KubeClient, KubeOptions, ReadDetail, ReadRequest};
-use leeward::model::live::{Absence, ErrorReason, ReadResult, ResourceScope};
-use leeward::model::object::ObjectId;
+use leeward_adapters::kubernetes::{KubeClient, KubeOptions, ReadDetail, ReadRequest};
+use leeward_core::model::live::{Absence, ErrorReason, ReadResult, ResourceScope};
+use leeward_core::model::object::ObjectId;
 use serde_json::json;
 
 use super::fixtures::{

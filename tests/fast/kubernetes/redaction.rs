@@ -1,7 +1,7 @@
 //! Results and errors of the client never contain the value of a Secret or a token.
 
-use leeward::kubernetes::{DryRunRequest, ReadDetail};
-use leeward::model::live::{ErrorReason, ReadResult, RequestError};
+use leeward_adapters::kubernetes::{DryRunRequest, ReadDetail};
+use leeward_core::model::live::{ErrorReason, ReadResult, RequestError};
 use serde_json::{Value, json};
 
 use super::fixtures::{healthy_api_with, object_id, pxc_id, pxc_object};

@@ -3,8 +3,8 @@
 
 use std::time::{Duration, Instant};
 
-use leeward::kubernetes::{CreateOutcome, WatchedObject};
-use leeward::model::live::ErrorReason;
+use leeward_adapters::kubernetes::{CreateOutcome, WatchedObject};
+use leeward_core::model::live::ErrorReason;
 use serde_json::{Value, json};
 
 use super::fixtures::{

@@ -1,7 +1,7 @@
 //! Generates the tables of `docs/reference/configuration.md` from the JSON Schema of
 //! `leeward.yaml`, and checks the example on that page.
 
-use leeward::model::config::Config;
+use leeward_core::model::config::Config;
 use serde_json::Value;
 
 use super::generated_page::{assert_generated, read_page, table};

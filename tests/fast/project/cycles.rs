@@ -4,9 +4,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use super::import_graph::{ImportGraph, import_graph, module_path};
-use super::sources::{SourceFile, source_files};
-
-const CRATES: [&str; 3] = ["src", "crates/core/src", "crates/kustomize/src"];
+use super::sources::{CRATES, SourceFile, source_files};
 
 /// The name under which a folder's own module counts as one of its children.
 const FOLDER_MODULE: &str = "mod";

@@ -215,7 +215,7 @@ fn the_cronjob_is_up_to_date() {
         &format!("forge: gitea\nreadSecrets: true\nclusters: {contexts}\n"),
     );
 
-    repo.leeward(&["init", "--cronjob", "leeward:0.5.0"])
+    repo.leeward(&["init", "--cronjob", concat!("leeward:", env!("CARGO_PKG_VERSION"))])
         .success();
 
     assert_folder_content(

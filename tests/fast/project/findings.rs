@@ -3,8 +3,8 @@
 
 use std::collections::BTreeSet;
 
-use leeward::diagnose::Cause;
-use leeward::model::finding::ids::{CATALOG, Section};
+use leeward_core::diagnose::Cause;
+use leeward_core::model::finding::ids::{CATALOG, Section};
 use regex::Regex;
 
 use super::generated_page::{assert_generated, table};

@@ -3,9 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
-use clap::CommandFactory as _;
 use clap::{Arg, Command};
-use leeward::cli::CommandLine;
 use regex::{Captures, Regex};
 
 use super::generated_page::{self, assert_generated};
@@ -175,7 +173,7 @@ fn command_section(program: &Command, command: &Command, shared: &[Row]) -> Stri
 }
 
 fn reference() -> String {
-    let program = CommandLine::command();
+    let program = leeward::command_definition();
     let shared = shared_rows(&program);
 
     let mut sections = vec![

@@ -2,10 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use clap::CommandFactory as _;
 use clap::{Arg, Command};
-use leeward::cli::CommandLine;
-use leeward::suggestion::Flag;
+use leeward_core::suggestion::Flag;
 use regex::Regex;
 
 use super::sources::{searchable_lines, source_files};
@@ -35,7 +33,7 @@ const FOREIGN_ARGUMENTS: &[(&str, &[&str])] = &[
 ];
 
 fn accepted_flags() -> BTreeSet<String> {
-    let program = CommandLine::command();
+    let program = leeward::command_definition();
     program
         .get_subcommands()
         .flat_map(Command::get_arguments)

@@ -19,32 +19,9 @@ fn may_import(importer: &str, imported: &str) -> bool {
     }
 
     let allowed: &[&str] = match importer {
-        "lib" | "main" | "commands" | "kustomize" => return true,
+        "lib" | "main" | "program" | "commands" | "kustomize" => return true,
         "workflow" => return !["cli", "commands", "console", "stand_ins"].contains(&imported),
-        "compat" => &[
-            "builder",
-            "discovery",
-            "errors",
-            "fleet",
-            "git",
-            "integrity",
-            "kubernetes",
-            "kustomize",
-            "plan",
-            "state",
-            "workflow",
-        ],
-        "state" => {
-            return ![
-                "cli",
-                "commands",
-                "compat",
-                "console",
-                "stand_ins",
-                "workflow",
-            ]
-            .contains(&imported);
-        }
+        "state" => return !["cli", "commands", "console", "stand_ins", "workflow"].contains(&imported),
         "errors" | "integrity" | "net" | "stand_ins" | "system" | "threads" | "verbose" => &[],
         "advance" => &[
             "diagnose",
@@ -80,7 +57,6 @@ fn may_import(importer: &str, imported: &str) -> bool {
         "plan" => &["backups", "discovery", "integrity", "source_proof"],
         "source_proof" => &["discovery", "kustomize"],
         "preview" => &["discovery", "integrity", "version_check"],
-        "publish" => &["keys"],
         "setup" => &["discovery", "kustomize", "preview", "source_proof"],
         "render" => &["backups", "kustomize", "plan", "setup", "source_proof"],
         "fleet" => &["discovery", "preview"],
@@ -141,18 +117,22 @@ fn assert_absent(pattern: &str, is_selected: impl Fn(&SourceFile) -> bool) {
     assert!(violations.is_empty(), "{}", violations.join("\n"));
 }
 
+fn is_pure(file: &SourceFile) -> bool {
+    file.path.starts_with("crates/core") || file.path.starts_with("crates/kustomize")
+}
+
 fn outside_of(modules: &[&str]) -> impl Fn(&SourceFile) -> bool {
     |file| !modules.contains(&file.module.as_str())
 }
 
 #[test]
 fn modules_import_only_from_lower_layers() {
-    let import = Regex::new(r"\bcrate::(\w+)").unwrap();
+    let import = Regex::new(r"\b(?:crate|leeward_adapters|leeward_core)::(\w+)|\bleeward_(kustomize)\b").unwrap();
 
     let mut violations = Vec::new();
     for file in source_files() {
         for captures in import.captures_iter(&searchable_lines(&file.text).join("\n")) {
-            let imported = &captures[1];
+            let (_, [imported]) = captures.extract();
             if imported != file.module && !may_import(&file.module, imported) {
                 violations.push(format!("{} imports `{imported}`", file.path.display()));
             }
@@ -174,7 +154,7 @@ fn commands_do_not_import_each_other() {
 fn only_state_opens_repositories_creates_builders_and_connects() {
     assert_absent(r"Repository::open\(", outside_of(&["git", "state"]));
     assert_absent(r"create_builder|[^:\w]Builder::new\(", |file| {
-        file.path.starts_with("src") && outside_of(&["builder", "state"])(file)
+        !is_pure(file) && outside_of(&["builder", "state"])(file)
     });
     assert_absent("KubeClient::connect", |file| {
         !file.path.ends_with("state/sites/connections.rs")
@@ -221,26 +201,24 @@ fn workflows_do_not_use_clap() {
 }
 
 #[test]
-fn the_library_crates_do_no_io() {
-    assert_absent(r"std::(env|fs|net|process)\b|Timestamp::now", |file| {
-        file.path.starts_with("crates")
-    });
+fn the_core_and_the_builder_do_no_io() {
+    assert_absent(r"std::(env|fs|net|process)\b|Timestamp::now", is_pure);
     // Decompressors take their input through `std::io::Read`, also from memory.
     assert_absent(r"std::io\b", |file| {
-        file.path.starts_with("crates") && !file.path.ends_with("integrity/compression.rs")
+        is_pure(file) && !file.path.ends_with("integrity/compression.rs")
     });
 }
 
 /// The mutable state of the whole process. Any other state belongs to a value, such as `Workspace`.
 const MUTABLE_GLOBALS: [&str; 4] = [
-    // The released types cannot gain a field for the origin of a setting.
+    // A process has one `git` program, whose version is checked once.
+    "crates/adapters/src/git/program.rs ACCEPTED",
+    // It has one cloud identity.
+    "crates/adapters/src/s3/cloud_credentials/mod.rs LAST_LOOKUP",
+    // Settings are plain strings, which do not know their origin.
     "crates/core/src/redact/resolved.rs FILTER",
-    // A process has one terminal,
+    // A process has one terminal.
     "src/console/progress.rs STATE",
-    // one `git` program, whose version is checked once,
-    "src/git/program.rs ACCEPTED",
-    // and one cloud identity.
-    "src/s3/cloud_credentials/mod.rs LAST_LOOKUP",
 ];
 
 /// Returns the names of the statics whose type allows a change after their first use.

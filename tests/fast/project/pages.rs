@@ -7,8 +7,6 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use clap::CommandFactory as _;
-use leeward::cli::CommandLine;
 
 use crate::support::repo::env_var;
 
@@ -57,7 +55,7 @@ fn the_top_level_help_lists_each_command_once() {
     );
     assert!(text.lines().all(|line| line.len() <= 80), "{text}");
 
-    for command in CommandLine::command().get_subcommands() {
+    for command in leeward::command_definition().get_subcommands() {
         let entry = format!("\n  {} ", command.get_name());
         assert_eq!(text.matches(&entry).count(), 1, "{entry}");
     }
@@ -65,7 +63,7 @@ fn the_top_level_help_lists_each_command_once() {
 
 #[test]
 fn the_short_help_of_each_command_fits_a_screen_and_has_examples() {
-    for command in CommandLine::command().get_subcommands() {
+    for command in leeward::command_definition().get_subcommands() {
         let text = leeward(&[command.get_name(), "-h"]);
         assert!(text.lines().count() <= 24, "{text}");
         assert!(text.lines().all(|line| line.len() <= 80), "{text}");

@@ -7,6 +7,9 @@ use regex::Regex;
 
 use crate::support::repo::files_below;
 
+/// The source folder of each crate.
+pub(super) const CRATES: [&str; 4] = ["src", "crates/adapters/src", "crates/core/src", "crates/kustomize/src"];
+
 /// A Rust file of the product, without its unit tests.
 pub(super) struct SourceFile {
     /// The path from the top of the repository.
@@ -19,7 +22,7 @@ pub(super) struct SourceFile {
 
 pub(super) fn source_files() -> Vec<SourceFile> {
     let mut sources = Vec::new();
-    for folder in ["src", "crates/core/src", "crates/kustomize/src"] {
+    for folder in CRATES {
         for (path, bytes) in files_below(&Path::new(env!("CARGO_MANIFEST_DIR")).join(folder)) {
             let module_path = path.with_extension("");
             let modules: Vec<&str> = module_path

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use leeward::model::yaml::parse_documents;
+use leeward_core::model::yaml::parse_documents;
 use serde_json::{Value, json};
 
 use crate::support::json::merge_patch;

@@ -275,7 +275,7 @@ fn a_context_name_stays_text_in_the_cronjob() {
     init(&repo, &["--cronjob", "leeward:1", "--ci", "github"]);
 
     let built = kustomize_build(&repo.path().join(".leeward/cronjob/arn-aws-eu-id"));
-    let objects = leeward::model::yaml::parse_documents(&built).unwrap();
+    let objects = leeward_core::model::yaml::parse_documents(&built).unwrap();
     let cronjob = objects.iter().find(|object| object["kind"] == "CronJob");
     let pod = &cronjob.unwrap()["spec"]["jobTemplate"]["spec"]["template"]["spec"];
     let env = pod["containers"][0]["env"].as_array().unwrap();

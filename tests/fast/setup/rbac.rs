@@ -19,7 +19,7 @@ fn repo_with_config(extra: &str) -> TestRepo {
 
 fn rules(repo: &TestRepo, account: &str) -> Vec<Value> {
     let run = repo.leeward(&["rbac", "--context", "eu", "--account", account]);
-    let objects = leeward::model::yaml::parse_documents(&run.success().stdout).unwrap();
+    let objects = leeward_core::model::yaml::parse_documents(&run.success().stdout).unwrap();
     let rules = objects.iter().filter_map(|role| role["rules"].as_array());
     rules.flatten().cloned().collect()
 }
@@ -87,7 +87,7 @@ fn an_outdated_or_unmerged_checkout_does_not_change_the_rights() {
 fn preview_rights(repo: &TestRepo, site: &str) -> Vec<String> {
     let run = repo.leeward(&["rbac", "--context", site, "--account", "preview"]);
     let mut rights = Vec::new();
-    for role in leeward::model::yaml::parse_documents(&run.success().stdout).unwrap() {
+    for role in leeward_core::model::yaml::parse_documents(&run.success().stdout).unwrap() {
         let namespace = role["metadata"]["namespace"].as_str().unwrap_or("*");
         for rule in role["rules"].as_array().into_iter().flatten() {
             let listed = [
@@ -221,7 +221,7 @@ fn two_repositories_on_one_site_share_no_object() {
         let repo = repo_with_config("readSecrets: true\n");
         add_origin(&repo, &format!("git@github.com:{project}.git"));
         let run = repo.leeward(&["rbac", "--context", "eu"]).success();
-        let objects = leeward::model::yaml::parse_documents(&run.stdout).unwrap();
+        let objects = leeward_core::model::yaml::parse_documents(&run.stdout).unwrap();
         let ids = objects
             .iter()
             .map(|object| json!([object["kind"], object["metadata"]]));

@@ -1,7 +1,7 @@
 //! Runs the script of the generated `CronJob` against each fake forge. `tests/real/advance/cronjob.rs`
 //! runs it with a real service account.
 
-use leeward::forge::ForgeKind;
+use leeward_adapters::forge::ForgeKind;
 use serde_json::Value;
 
 use crate::support::advance::world::World;
@@ -33,7 +33,7 @@ fn the_script_opens_a_pull_request_on_a_forge_under_a_path_prefix() {
             .success();
 
         let manifests = local.read(".leeward/cronjob/base/cronjob.yaml");
-        let cronjob = &leeward::model::yaml::parse_documents(&manifests).unwrap()[0];
+        let cronjob = &leeward_core::model::yaml::parse_documents(&manifests).unwrap()[0];
         let container =
             &cronjob["spec"]["jobTemplate"]["spec"]["template"]["spec"]["containers"][0];
         let home = tempfile::tempdir().unwrap();

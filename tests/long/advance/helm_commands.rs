@@ -102,7 +102,7 @@ fn init_finds_the_site_of_each_release_and_rbac_covers_it() {
         let rbac = repo.leeward(&["rbac", "--context", site, "--account", "advance"]);
         assert_eq!(rbac.code, SUCCESS, "{rbac:?}");
 
-        let objects = leeward::model::yaml::parse_documents(&rbac.stdout).unwrap();
+        let objects = leeward_core::model::yaml::parse_documents(&rbac.stdout).unwrap();
         let in_shop = objects
             .iter()
             .filter(|role| role["metadata"]["namespace"] == "shop");

@@ -1,6 +1,6 @@
 //! `advance` closes a failover that is no longer needed, unless a person has touched it.
 
-use leeward::forge::ForgeKind;
+use leeward_adapters::forge::ForgeKind;
 use serde_json::json;
 
 use crate::support::advance::world::World;

@@ -8,7 +8,7 @@ use std::process::Command;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use leeward::forge::ForgeKind;
+use leeward_adapters::forge::ForgeKind;
 use serde_json::Value;
 
 use crate::support::advance::world::World;

@@ -2,7 +2,7 @@
 //!
 //! `LEEWARD_READINESS_CASES` sets the minimum number of generated repositories.
 
-use leeward::forge::ForgeKind;
+use leeward_adapters::forge::ForgeKind;
 use serde_json::{Value, json};
 
 use crate::support::advance::world::{LOST_BUCKET, World};

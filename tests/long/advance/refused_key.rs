@@ -8,8 +8,8 @@ use std::path::Path;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use leeward::redact::Redactor;
-use leeward::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
+use leeward_core::redact::Redactor;
+use leeward_core::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
 use serde_json::Value;
 
 use super::rescue::refuse_key;

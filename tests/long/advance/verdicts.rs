@@ -1,6 +1,6 @@
 //! Every run says whether each cluster is protected, whatever else happens.
 
-use leeward::forge::ForgeKind;
+use leeward_adapters::forge::ForgeKind;
 use serde_json::json;
 
 use crate::support::advance::world::{Advance, LOST_BUCKET, World, list_backup};

@@ -4,8 +4,8 @@
 //!
 //! `LEEWARD_CORPUS_EVERY=N` builds every Nth root of the corpus.
 
-use leeward::builder::Extent;
-use leeward::model::path::RepoPath;
+use leeward_adapters::builder::Extent;
+use leeward_core::model::path::RepoPath;
 
 use crate::build::external_builder;
 use crate::support::data;

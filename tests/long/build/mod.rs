@@ -4,7 +4,7 @@ mod corpus;
 mod external;
 mod remote;
 
-use leeward::builder::{Builder, BuilderChoice};
+use leeward_adapters::builder::{Builder, BuilderChoice};
 
 use crate::support::repo;
 

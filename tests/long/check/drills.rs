@@ -1,6 +1,6 @@
 //! The results of drills in `check`, for same-named clusters on two sites.
 
-use leeward::model::drill::{CLAIM_NAME, NAME, SOURCE_ANNOTATION};
+use leeward_core::model::drill::{CLAIM_NAME, NAME, SOURCE_ANNOTATION};
 use serde_json::{Value, json};
 
 use crate::support::check::{check, healthy_sites};

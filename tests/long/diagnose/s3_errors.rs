@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 
-use leeward::diagnose::Cause;
+use leeward_core::diagnose::Cause;
 
 use crate::support::s3_client_output::{self as client, ClientOutput, Operation};
 use crate::support::s3_errors::{

@@ -6,7 +6,7 @@
 
 use std::process::Command;
 
-use leeward::forge::ForgeKind;
+use leeward_adapters::forge::ForgeKind;
 use serde_json::Value;
 
 use crate::support::action::{action_command, action_output};
@@ -64,7 +64,7 @@ fn find_documented_yaml(matches: impl Fn(&Value) -> bool) -> Value {
         .skip(1)
         .filter_map(|rest| rest.split("\n```").next());
     let mut documents = blocks.filter_map(|block| {
-        leeward::model::yaml::parse_documents(block)
+        leeward_core::model::yaml::parse_documents(block)
             .ok()?
             .into_iter()
             .next()

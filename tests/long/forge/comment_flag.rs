@@ -1,7 +1,7 @@
 //! Tests `--comment` of `leeward preview` and `leeward verify`, which posts the report on the pull
 //! request.
 
-use leeward::forge::ForgeKind;
+use leeward_adapters::forge::ForgeKind;
 
 use crate::support::exit_code::{EXTERNAL, FOUND};
 use crate::support::forge::fake::endpoints;

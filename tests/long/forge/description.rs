@@ -1,6 +1,6 @@
 //! Tests the title and the body of the pull request for each action and stage, with two sites.
 
-use leeward::forge::ForgeKind;
+use leeward_adapters::forge::ForgeKind;
 use serde_json::json;
 
 use crate::support::forge::fake::state::StoredPull;

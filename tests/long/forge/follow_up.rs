@@ -1,6 +1,6 @@
 //! Tests the commands that a pull request's body suggests for verifying its change and going back.
 
-use leeward::forge::ForgeKind;
+use leeward_adapters::forge::ForgeKind;
 
 use crate::support::forge::fixture::BRANCH;
 use crate::support::forge::hosted_repo::HostedRepo;

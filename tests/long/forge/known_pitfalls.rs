@@ -1,7 +1,7 @@
 //! Checks that the leeward binary avoids bugs that were reported in other tools that open pull
 //! requests. Each test names the tool and, where known, the number in its issue tracker.
 
-use leeward::forge::ForgeKind;
+use leeward_adapters::forge::ForgeKind;
 
 use crate::support::colleague::commit_and_push;
 use crate::support::exit_code::EXTERNAL;

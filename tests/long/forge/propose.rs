@@ -1,7 +1,7 @@
 //! Runs `leeward propose --pr` against each fake forge and checks the pull request, the output and
 //! the exit code.
 
-use leeward::forge::ForgeKind;
+use leeward_adapters::forge::ForgeKind;
 use serde_json::{Value, json};
 
 use crate::support::exit_code::{EXTERNAL, REFUSED};

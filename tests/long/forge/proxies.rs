@@ -1,6 +1,6 @@
 //! Tests the advice for a proxy that cannot reach the forge.
 
-use leeward::forge::ForgeKind;
+use leeward_adapters::forge::ForgeKind;
 
 use crate::support::exit_code::EXTERNAL;
 use crate::support::forge::hosted_repo::HostedRepo;

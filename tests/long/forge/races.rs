@@ -7,7 +7,7 @@
 use std::thread;
 use std::time::{Duration, Instant};
 
-use leeward::forge::{ForgeKind, PullRequestAction, PullRequestSpec, ReopenPolicy};
+use leeward_adapters::forge::{ForgeKind, PullRequestAction, PullRequestSpec, ReopenPolicy};
 use serde_json::json;
 
 use crate::support::forge::fake::responses::{

@@ -1,6 +1,6 @@
 //! Tests `forge` and `reviewers` of `leeward.yaml`.
 
-use leeward::forge::ForgeKind;
+use leeward_adapters::forge::ForgeKind;
 
 use crate::support::exit_code::EXTERNAL;
 use crate::support::forge::hosted_repo::{HostedRepo, LIVE_OBJECTS_FILE, PROPOSE_PR};

@@ -1,7 +1,7 @@
 //! Runs `leeward withdraw` against each fake forge. It closes the pull request and deletes the
 //! proposal branch, unless that would lose another person's commit.
 
-use leeward::forge::ForgeKind;
+use leeward_adapters::forge::ForgeKind;
 
 use crate::support::exit_code::{EXTERNAL, REFUSED};
 use crate::support::forge::fake::endpoints;

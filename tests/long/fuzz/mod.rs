@@ -18,7 +18,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
-use leeward::kustomize::{BuildError, Cache, Memory, Options, Version, build_as};
+use leeward_kustomize::{BuildError, Cache, Memory, Options, Version, build_as};
 
 use crate::fuzz::oracle::Oracle;
 use crate::support::random::Random;

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use leeward::git::BranchUpdate;
+use leeward_adapters::git::BranchUpdate;
 
 use crate::support::git_adapter::fixture::{
     BRANCH, Changes, KUSTOMIZATION, OVERLAY, TestRepoExt as _, changes_for_kustomization,

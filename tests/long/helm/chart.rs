@@ -4,8 +4,8 @@
 use std::fs::{read_dir, read_to_string};
 use std::path::PathBuf;
 
-use leeward::model::helm::chart::Chart;
-use leeward::model::version::Version;
+use leeward_core::model::helm::chart::Chart;
+use leeward_core::model::version::Version;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 

@@ -4,7 +4,7 @@
 use std::fs;
 use std::path::Path;
 
-use leeward::model::helm::values::{apply_defaults, merge_release, parameter_layer};
+use leeward_core::model::helm::values::{apply_defaults, merge_release, parameter_layer};
 use serde_json::{Map, Value, json};
 use tempfile::TempDir;
 

@@ -9,7 +9,7 @@
 //!
 //! A root is a deployed folder, and an overlay is the folder `recovery/INCIDENT` that leeward adds.
 
-use leeward::model::incident::Stage;
+use leeward_core::model::incident::Stage;
 use serde_json::Value;
 
 use crate::properties::case::{CaseKind, GeneratedCase, GeneratedRoot, generate_case};

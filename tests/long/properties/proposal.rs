@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use leeward::render::yaml_edit::remove_item;
+use leeward_core::render::yaml_edit::remove_item;
 
 use crate::support::repo::TestRepo;
 

@@ -9,7 +9,7 @@
 //! An incident is named after the failed storage and the date, unless `--incident` names it. The
 //! test clock is fixed at November 22, so a failure of `minio-a` becomes `minio-a-1122`.
 
-use leeward::render::yaml_edit::remove_item;
+use leeward_core::render::yaml_edit::remove_item;
 use serde_json::{Value, json};
 
 use crate::reference_build::build_root;

@@ -1,6 +1,6 @@
 //! Two sites with stored backups, whose repository is on a forge.
 
-use leeward::forge::ForgeKind;
+use leeward_adapters::forge::ForgeKind;
 use serde_json::json;
 
 use super::layouts::Layout;

@@ -1,6 +1,6 @@
 //! YAML that Helm reads differently from other parsers. Real Helm judges.
 
-use leeward::model::yaml::parse_helm_values;
+use leeward_core::model::yaml::parse_helm_values;
 use serde_json::Value;
 
 use super::files::{VALUES, repository};

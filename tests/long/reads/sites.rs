@@ -1,6 +1,6 @@
 //! The unattended commands on live sites, when a part of the repository or a site is unusual.
 
-use leeward::forge::ForgeKind;
+use leeward_adapters::forge::ForgeKind;
 
 use super::estate::Estate;
 use super::layouts::Layout;

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use leeward::forge::ForgeKind;
+use leeward_adapters::forge::ForgeKind;
 
 use super::estate::{Estate, KUBECONFIG};
 use super::layouts::Layout;

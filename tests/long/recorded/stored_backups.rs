@@ -1,6 +1,6 @@
 //! The commands that read the objects of backups, and those that set up a repository.
 
-use leeward::forge::ForgeKind;
+use leeward_adapters::forge::ForgeKind;
 
 use super::transcript::Format::{Json, Text};
 use super::transcript::Transcript;

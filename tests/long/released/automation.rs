@@ -1,7 +1,7 @@
 //! Runs today's program with the settings and pipelines that `init` of a release wrote, and
 //! compares its reports and test backups in an outage with those of the release.
 
-use leeward::forge::ForgeKind;
+use leeward_adapters::forge::ForgeKind;
 use regex::Regex;
 use serde_json::{Value, json};
 

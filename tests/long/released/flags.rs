@@ -3,8 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use clap::Arg;
-use clap::CommandFactory as _;
-use leeward::cli::CommandLine;
 
 use super::{V0_1_SECOND, V0_1_THIRD, V0_2, V0_3, V0_4, V0_5, fixture};
 
@@ -28,7 +26,7 @@ fn properties(arg: &Arg) -> BTreeSet<String> {
 
 /// Returns the properties of each argument, under a key such as `plan --to` or `build OPERAND`.
 fn current_arguments() -> BTreeMap<String, BTreeSet<String>> {
-    let mut cli = CommandLine::command();
+    let mut cli = leeward::command_definition();
     // This copies the global flags to each subcommand.
     cli.build();
 

@@ -14,7 +14,6 @@ mod former_ids;
 mod incidents;
 mod json;
 mod key_file;
-mod library;
 mod recording;
 mod rotation;
 

@@ -1,6 +1,6 @@
 //! A repository from the optional test data, with an API server that has its live objects.
 
-use leeward::model::yaml::parse_documents;
+use leeward_core::model::yaml::parse_documents;
 
 use crate::support::data;
 use crate::support::kube_api::FakeKubeApi;

@@ -1,6 +1,6 @@
 //! Tests what `leeward init` and `leeward rbac` add for drills.
 
-use leeward::model::yaml::parse_documents;
+use leeward_core::model::yaml::parse_documents;
 use serde_json::{Value, json};
 
 use crate::support::exit_code::REFUSED;

@@ -25,7 +25,7 @@ fn init(repo: &TestRepo, flags: &str) -> String {
 }
 
 fn read_yaml(repo: &TestRepo, path: &str) -> Vec<Value> {
-    leeward::model::yaml::parse_documents(&repo.read(path)).unwrap()
+    leeward_core::model::yaml::parse_documents(&repo.read(path)).unwrap()
 }
 
 #[test]

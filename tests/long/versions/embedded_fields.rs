@@ -5,8 +5,8 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use leeward::model::object::Object;
-use leeward::preview::schema::{KindSchema, SchemaNode};
+use leeward_core::model::object::Object;
+use leeward_core::preview::schema::{KindSchema, SchemaNode};
 use serde_json::{Value, json};
 
 use crate::versions::samples::{VERSIONS, upstream_crds, upstream_samples};

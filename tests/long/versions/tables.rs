@@ -6,8 +6,8 @@ mod write;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use leeward::model::object::ObjectId;
-use leeward::preview::schema::KindSchema;
+use leeward_core::model::object::ObjectId;
+use leeward_core::preview::schema::KindSchema;
 use serde_json::{Map, Value, json};
 
 use crate::support::data::operator_files;

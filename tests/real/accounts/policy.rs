@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use leeward::model::observed::STORAGE_FAILED_ANNOTATION;
+use leeward_core::model::observed::STORAGE_FAILED_ANNOTATION;
 use serde_json::{Value, json};
 
 use super::environment::AccountEnv;

@@ -24,7 +24,7 @@ pub(crate) fn pass_promtool_and_fire_the_alerts(testbed: &Testbed) {
     sites.edit("leeward.yaml", "127.0.0.1:2", "127.0.0.1:1");
     check(&["--git-only"]).assert_firing("5m", &[("LeewardCannotFailOver", 2)]);
 
-    let recorded: leeward::report::ReadinessReport = serde_json::from_str(RECORDING).unwrap();
+    let recorded: leeward_core::report::ReadinessReport = serde_json::from_str(RECORDING).unwrap();
     Alerts::from_metrics(testbed, recorded.metrics())
         .assert_firing("5m", &[("LeewardCannotRestore", 1)]);
 

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use leeward::model::yaml;
+use leeward_core::model::yaml;
 use serde_json::{Value, json};
 
 use super::fixture::{DiagnoseOutput, read_log_fixture};

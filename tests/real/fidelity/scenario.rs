@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use leeward::model::yaml;
+use leeward_core::model::yaml;
 use serde_json::{Value, json};
 
 use super::ControllerMode;

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use leeward::model::yaml;
+use leeward_core::model::yaml;
 use serde_json::{Value, json};
 
 use super::environment::IncidentEnv;

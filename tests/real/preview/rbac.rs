@@ -4,7 +4,7 @@
 use std::path::Path;
 use std::time::Duration;
 
-use leeward::model::yaml;
+use leeward_core::model::yaml;
 use serde_json::{Value, json};
 
 use super::environment::{PreviewEnv, PreviewOutput, assert_eventually};

@@ -3,9 +3,9 @@
 
 use std::time::Duration;
 
-use leeward::model::object::ObjectId;
-use leeward::model::yaml;
-use leeward::preview::schema::KindSchema;
+use leeward_core::model::object::ObjectId;
+use leeward_core::model::yaml;
+use leeward_core::preview::schema::KindSchema;
 use serde_json::{Value, json};
 
 use crate::support::schema_diff::first_schema_difference;

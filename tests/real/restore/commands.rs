@@ -5,7 +5,7 @@ use std::fs::File;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use leeward::model::yaml;
+use leeward_core::model::yaml;
 use serde_json::Value;
 
 use super::environment::RestoreEnv;

@@ -4,7 +4,7 @@
 use std::sync::RwLockWriteGuard;
 use std::time::Duration;
 
-use leeward::model::yaml;
+use leeward_core::model::yaml;
 use serde_json::{Value, json};
 
 use crate::support::json::merge_patch;

@@ -4,7 +4,7 @@
 //! Each folder of the repository has its own `Application`, which the test brings into one of these
 //! states. "Our commit" is the one that `verify` looks for. It changes the size of each cluster.
 
-use leeward::verify::{ArgoApplication, ControllerState, Outcome};
+use leeward_core::verify::{ArgoApplication, ControllerState, Outcome};
 use serde_json::{Value, json};
 
 use super::{
@@ -281,7 +281,7 @@ fn check_folder(
     repository: &GiteaRepo<'_>,
     our_commit: &str,
     folder: &str,
-) -> Result<leeward::verify::Check, String> {
+) -> Result<leeward_core::verify::Check, String> {
     let object = live_application(testbed, folder)?;
     let argo = ArgoApplication {
         object: &object,

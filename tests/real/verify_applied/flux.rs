@@ -5,7 +5,7 @@
 //! these states. "Our commit" is the one that `verify` looks for. It changes the size of each
 //! cluster.
 
-use leeward::verify::{Check, ControllerState, FluxKustomization, Outcome};
+use leeward_core::verify::{Check, ControllerState, FluxKustomization, Outcome};
 use serde_json::{Value, json};
 
 use super::{

@@ -10,7 +10,7 @@ pub(crate) mod flux;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use leeward::verify::{Check, ContainsChange, ControllerState, Outcome, check_applied};
+use leeward_core::verify::{Check, ContainsChange, ControllerState, Outcome, check_applied};
 use serde_json::{Value, json};
 
 use crate::testbed::gitea::{FileTree, GiteaRepo};

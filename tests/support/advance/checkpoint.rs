@@ -9,7 +9,7 @@ use std::num::NonZero;
 use std::sync::{Condvar, Mutex};
 
 use jiff::Timestamp;
-use leeward::forge::ForgeKind;
+use leeward_adapters::forge::ForgeKind;
 
 use crate::support::advance::world::{Storage, World};
 use crate::support::forge::fake::state::ForgeState;

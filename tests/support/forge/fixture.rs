@@ -3,10 +3,10 @@
 use std::thread;
 use std::time::Duration;
 
-use leeward::failure::Failure;
-use leeward::forge::{Forge, ForgeEnvironment, ForgeKind, Marker, Project, PullRequestSpec, Token};
-use leeward::model::incident::Stage;
-use leeward::model::name::IncidentId;
+use leeward_core::failure::Failure;
+use leeward_adapters::forge::{Forge, ForgeEnvironment, ForgeKind, Marker, Project, PullRequestSpec, Token};
+use leeward_core::model::incident::Stage;
+use leeward_core::model::name::IncidentId;
 
 use crate::support::forge::fake::endpoints;
 use crate::support::http::Server;

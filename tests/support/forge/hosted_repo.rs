@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex};
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use leeward::forge::ForgeKind;
+use leeward_adapters::forge::ForgeKind;
 
 use crate::support::forge::fake::{FakeForge, endpoints};
 use crate::support::forge::fixture::{ALL_KINDS, CANARY, token_variable};

@@ -1,4 +1,4 @@
-//! Repositories and remotes for the tests of `leeward::git`.
+//! Repositories and remotes for the tests of `leeward_adapters::git`.
 
 pub(crate) mod fixture;
 pub(crate) mod push_server;

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use leeward::git::{
+use leeward_adapters::git::{
     Commit, CommitRequest, PUSH_ATTEMPTS, Publication, PushCandidate, PushDestination, PushOutcome,
     Repository, Signing,
 };

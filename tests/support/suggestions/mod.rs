@@ -15,8 +15,7 @@ use std::path::Path;
 use std::process::Command;
 use std::sync::Mutex;
 
-use leeward::cli::CommandLine;
-use leeward::model::yaml;
+use leeward_core::model::yaml;
 
 use self::command_line::{OTHER_PROGRAMS, has_placeholder, leeward_line, quote};
 pub(crate) use self::command_line::{apply_flag_hint, parse_leeward_args};
@@ -277,10 +276,10 @@ fn only_prints_help(args: &[String]) -> Result<bool, String> {
         return Ok(is_help);
     }
 
-    let is_help = match CommandLine::parse_args(
-        std::iter::once("leeward").chain(args.iter().map(String::as_str)),
+    let is_help = match leeward::validate_arguments(
+        std::iter::once("leeward").chain(args.iter().map(String::as_str)).map(Into::into),
     ) {
-        Ok(_) => false,
+        Ok(()) => false,
         Err(error) if error.use_stderr() => return Err(format!("clap rejects it: {error}")),
         // Clap returns `--help` and `--version` as errors that go to stdout.
         Err(_) => true,

@@ -61,7 +61,6 @@ impl<'a> OriginalStorage<'a> {
 
     /// Like [`Self::decide`], but also requires several probes. The caller has to store
     /// [`Self::probes_to_record`].
-    #[doc(hidden)]
     pub fn decide_with_probes(&self, now: Timestamp) -> FailbackStep {
         let due = match self.decide(now) {
             FailbackStep::Propose(due) if !self.stable_period.is_zero() => due,
@@ -86,7 +85,6 @@ impl<'a> OriginalStorage<'a> {
 
     /// Returns the times to store on [`Self::first_good_backup`] after a successful probe, or `None` if
     /// that probe adds nothing.
-    #[doc(hidden)]
     pub fn probes_to_record(&self, now: Timestamp) -> Option<Vec<Timestamp>> {
         let probes = self.counted_probes(now);
         let is_needed = !self.stable_period.is_zero() && probes.len() < REQUIRED_PROBES;

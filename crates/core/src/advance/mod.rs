@@ -14,8 +14,6 @@
 //! No decision depends on an earlier run, except through Git, the forge and the cluster.
 
 mod batch;
-mod compat;
-#[doc(hidden)]
 pub mod controller;
 mod failback;
 mod hung_backups;
@@ -31,7 +29,6 @@ pub use crate::model::progress::{AdvanceState, Progress, Protection, ProtectionS
 pub use crate::model::symptoms::MAX_ROLLOUT_TIME;
 pub use crate::model::symptoms::has_symptoms;
 pub use batch::should_wait_for_others;
-pub use compat::{KeyTest, Outage, SiteLocation, has_failed_last_backup, needs_collector_restart};
 pub use failback::{DEFAULT_STABLE_PERIOD, FailbackStep, OriginalStorage};
 pub use refused_key::KeyState;
 pub use rescue::buffer_flags;

@@ -3,7 +3,7 @@
 use jiff::Timestamp;
 use serde_json::json;
 
-use super::{Outage, Rescue, RescueEvidence, SiteLocation, has_symptoms};
+use super::{Rescue, RescueEvidence, has_symptoms};
 use crate::diagnose::{Confidence, Remedy, TrackRecord};
 use crate::model::backup::BackupSpec;
 use crate::model::incident::Action;
@@ -77,44 +77,6 @@ fn a_repair_needs_a_value_and_never_weakens_tls() {
     );
     assert_eq!(decide(Setting::Region, None), Rescue::AskPerson);
     assert_eq!(decide(Setting::VerifyTls, Some("false")), Rescue::AskPerson);
-}
-
-#[test]
-fn an_outage_spreads_only_as_far_as_its_host_name_means_the_same_server() {
-    let location = |context, namespace| SiteLocation {
-        context: Some(context),
-        namespace: Some(namespace),
-    };
-    let others = [
-        location("eu", "shop"),
-        location("eu", "crm"),
-        location("us", "shop"),
-    ];
-    let affected = |endpoint, is_confirmed_by_probe, backups: &[BackupObject]| {
-        let outage = Outage {
-            endpoint,
-            seen_from: others[0],
-            started_at: Some(time("03:00")),
-            is_confirmed_by_probe,
-        };
-        others.map(|other| outage.also_affects(other, backups))
-    };
-
-    let worked = [backup("a", "Succeeded", "01:00")];
-    assert_eq!(affected("minio:9000", true, &worked), [true, false, false]);
-    assert_eq!(
-        affected("minio.s3.svc:9000", true, &worked),
-        [true, true, false]
-    );
-    assert_eq!(
-        affected("s3.example:443", false, &worked),
-        [true, true, false]
-    );
-    assert_eq!(affected("s3.example:443", true, &worked), [true; 3]);
-
-    let still_works = [backup("a", "Succeeded", "04:00")];
-    assert_eq!(affected("s3.example:443", true, &still_works), [false; 3]);
-    assert_eq!(affected("s3.example:443", true, &[]), [false; 3]);
 }
 
 #[test]

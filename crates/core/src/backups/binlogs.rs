@@ -11,7 +11,6 @@ use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::location_template::{has_variable, matches_template};
 
 /// A folder with binlogs that the collector has left.
-#[doc(hidden)]
 pub struct LeftBinlogs<'a> {
     pub cluster: &'a ClusterId,
     pub storage: &'a Storage,

@@ -5,7 +5,6 @@
 //! estimates, because they assume that all future backups succeed.
 
 mod binlogs;
-mod compat;
 mod data;
 #[cfg(test)]
 pub(crate) mod fixture;
@@ -24,15 +23,10 @@ use crate::model::observed::{BackupObject, BackupState, ClusterState};
 use crate::model::version::{Quirk, Version, VersionRules};
 use crate::redact::Resolved;
 pub use binlogs::LeftBinlogs;
-pub use compat::{
-    BackupDeletion, DeletionBlocker, DeletionDecision, DeletionRequest, KeptRestorePoints,
-    deletion_hint, plan_deletions,
-};
 pub(crate) use data::BackupData;
 pub(crate) use rclone::{ClusterSite, delete_file_command};
 pub(crate) use review::ALL_BACKUPS;
 pub use review::{DeletionPlan, DeletionReview, Expiry, Hold, IncidentFacts, Release, Verdict};
-#[doc(hidden)]
 pub use variable_check::list_variable_checks;
 pub use volume::BackupVolume;
 pub(crate) use volume::describe_volumes;

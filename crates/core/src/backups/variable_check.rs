@@ -80,7 +80,6 @@ pub(super) fn check_variables(
 }
 
 /// Returns the commands that compare the `variables` of a script with a cluster and its `backups`.
-#[doc(hidden)]
 pub fn list_variable_checks<'a>(
     variables: BTreeSet<String>,
     state: &ClusterState,

@@ -53,7 +53,6 @@ pub use probe::comparison::{Contradiction, Mismatch, ProbeSummary};
 pub(crate) use probe::results::probe_notes;
 pub use probe::results::{PROBE_LOG_NAME, error_lines, is_probe, probe_log_name, scan_probe};
 pub use remedy::advice::{Advice, Check};
-#[doc(hidden)]
 pub use remedy::decision::decide_with_versions;
 pub use remedy::decision::{Decision, Intent, NextStep, decide};
 pub use remedy::recovery_groups::{

@@ -8,7 +8,7 @@ use std::collections::HashMap;
 
 use super::reconciler::Reconciler;
 use crate::discovery::{self, Installation, Inventory, Root};
-use crate::kustomize::files::Files;
+use leeward_kustomize::files::Files;
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
 

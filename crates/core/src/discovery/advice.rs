@@ -9,7 +9,6 @@ use crate::suggestion::quoted;
 
 impl UnmanagedCluster {
     /// Returns the entry for `leeward.yaml`, or the change to make in the cluster's own files.
-    #[doc(hidden)]
     pub fn advice(&self) -> String {
         self.specific_advice().unwrap_or_else(|| {
             if self.origin == ClusterOrigin::Fragment {
@@ -43,7 +42,6 @@ impl UnmanagedCluster {
     }
 
     /// Returns whether following [`Self::advice`] needs the settings that `plan --manual` prints.
-    #[doc(hidden)]
     pub fn needs_manual_plan(&self) -> bool {
         self.specific_advice().is_none()
     }

@@ -9,7 +9,7 @@ use super::config_objects::common_depth;
 use super::deploy_source::DeploySource;
 use super::documents::FileObject;
 use super::folder_sync::SyncSpec;
-use crate::kustomize::files::{Entry, Files};
+use leeward_kustomize::files::{Entry, Files};
 use crate::model::flux::FluxObject;
 use crate::model::json_fields::{items, strings};
 use crate::model::object::{Object, ObjectId};

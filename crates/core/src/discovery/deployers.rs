@@ -15,7 +15,6 @@ use crate::model::object::ObjectId;
 use crate::model::path::RepoPath;
 
 /// An owner on one site. Owners with one name on two sites are two owners.
-#[doc(hidden)]
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SiteOwner {
     pub site: Site,
@@ -25,7 +24,6 @@ pub struct SiteOwner {
 }
 
 /// Why an owner that is still in the tree has no root.
-#[doc(hidden)]
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Stranding {
     /// No folder exists at this path of the owner.
@@ -46,7 +44,6 @@ struct UnlocatedOwner {
 }
 
 /// The roots of a tree, and who deploys them.
-#[doc(hidden)]
 #[derive(Debug, Clone, Default)]
 pub struct Deployers {
     /// Every root that a controller deploys or that contains a cluster, sorted by path.
@@ -191,7 +188,6 @@ impl IndexedTree<'_> {
     ///
     /// # Errors
     /// Fails when a file cannot be read.
-    #[doc(hidden)]
     pub fn deployers(&self) -> anyhow::Result<Deployers> {
         let (roots, with_cluster) = self.select_deployed_roots()?;
         let paths: BTreeSet<RepoPath> = roots.iter().map(|root| root.path.clone()).collect();

@@ -11,7 +11,7 @@ use super::graph::IncludeGraph;
 use super::resolve::{PathKind, resolve};
 use super::{BuildSettings, Owner, Site};
 use crate::failure::Failure;
-use crate::kustomize::files::Files;
+use leeward_kustomize::files::Files;
 use crate::model::path::RepoPath;
 use crate::model::revision::Revision;
 

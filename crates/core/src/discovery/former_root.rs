@@ -2,12 +2,11 @@
 //! [former ids](crate::model::former_ids).
 
 use super::{BuildSettings, Controller, Inventory, Owner, Root};
-use crate::kustomize::files::Files;
+use leeward_kustomize::files::Files;
 use crate::model::flux::FluxObject;
 use crate::model::former_ids::NameAffixes;
 
 /// A root whose clusters may have had other ids.
-#[doc(hidden)]
 pub struct FormerRoot {
     /// The root with only the owners that those versions recognized. They did not apply an owner's
     /// build settings.
@@ -22,7 +21,6 @@ impl Inventory {
     ///
     /// # Errors
     /// Fails if a file that overrides the owner's settings cannot be read.
-    #[doc(hidden)]
     pub fn former_root(
         &self,
         files: &dyn Files,

@@ -15,7 +15,7 @@ use super::read_error::{UnreadableFile, decode, is_template};
 use super::rendering::{parse_objects, read_text};
 use super::{IndexedTree, Root, documents, helm, plain, scan};
 use crate::failure::Failure;
-use crate::kustomize::encoding;
+use leeward_kustomize::encoding;
 use crate::model::object::PXC_KIND;
 use crate::model::path::RepoPath;
 use crate::model::yaml;

@@ -21,7 +21,7 @@ use super::rendering::{BuildInput, ResourceIndex, SourceFiles};
 use super::scan::TreeScan;
 use super::site::{Destination, Site};
 use super::{Controller, argo, variables};
-use crate::kustomize::Cache;
+use leeward_kustomize::Cache;
 use crate::model::argo::ARGO_GROUP;
 use crate::model::object::Object;
 use crate::model::path::RepoPath;

@@ -16,8 +16,8 @@ use memchr::memmem;
 
 use super::kustomization;
 use crate::failure::{Failure, refused};
-use crate::kustomize::encoding;
-use crate::kustomize::files::{Entry, Files};
+use leeward_kustomize::encoding;
+use leeward_kustomize::files::{Entry, Files};
 use crate::model::incident::{FoundIncident, Incident};
 use crate::model::path::RepoPath;
 
@@ -57,7 +57,6 @@ impl IncidentFile {
     }
 
     /// Returns the incident with its folder, or `None` if the file does not parse.
-    #[doc(hidden)]
     pub fn to_found(&self) -> Option<FoundIncident> {
         Some(FoundIncident {
             folder: self.path.parent(),

@@ -35,7 +35,6 @@ pub struct Inventory {
     pub unowned_roots: Vec<Root>,
     /// The clusters that leeward cannot change.
     pub unmanaged: Vec<UnmanagedCluster>,
-    #[doc(hidden)]
     pub gaps: Gaps,
     installations: BTreeMap<RepoPath, Vec<Installation>>,
     address_assumptions: BTreeMap<RepoPath, String>,
@@ -54,7 +53,6 @@ impl Inventory {
     }
 
     /// Returns whether two roots are known to be deployed to a common site.
-    #[doc(hidden)]
     pub fn share_site(&self, root: &RepoPath, other: &RepoPath) -> bool {
         let has_site = |site: &Site| {
             self.installations(other)

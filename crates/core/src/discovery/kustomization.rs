@@ -5,8 +5,8 @@ use anyhow::Context as _;
 use serde_json::{Map, Value};
 
 use crate::failure::{Failure, refused};
-use crate::kustomize::encoding;
-use crate::kustomize::files::Files;
+use leeward_kustomize::encoding;
+use leeward_kustomize::files::Files;
 use crate::model::path::RepoPath;
 use crate::model::yaml;
 use crate::suggestion::SuggestedCommand;

@@ -7,8 +7,8 @@ use super::{
     BuildSettings, Controller, PreparedBuild, TransformEffect, argo, flux, kustomization, resolve,
 };
 use crate::failure::Failure;
-use crate::kustomize::files::Files;
-use crate::kustomize::{self, Cache, Options, Restrictor};
+use leeward_kustomize::files::Files;
+use leeward_kustomize::{Cache, Options, Restrictor};
 use crate::model::path::RepoPath;
 use crate::model::revision::Revision;
 
@@ -115,7 +115,7 @@ fn keeps_backup(settings: &BuildSettings, files: &dyn Files, cluster: &Value) ->
         ..Options::default()
     };
 
-    kustomize::build(&files, folder.as_str(), &options, &Cache::default()).is_ok_and(|built| {
+    leeward_kustomize::build(&files, folder.as_str(), &options, &Cache::default()).is_ok_and(|built| {
         let mut objects = built.objects.iter();
         objects.any(|object| object.to_json()["spec"]["backup"] == cluster["spec"]["backup"])
     })

@@ -3,9 +3,9 @@
 
 use super::resolve::{PathKind, resolve};
 use crate::failure::Failure;
-use crate::kustomize::encoding::likely_text;
-use crate::kustomize::files::Files;
-use crate::kustomize::read_manifest;
+use leeward_kustomize::encoding::likely_text;
+use leeward_kustomize::files::Files;
+use leeward_kustomize::read_manifest;
 use crate::model::path::RepoPath;
 
 /// The comment that makes Argo CD skip a file in a folder without a kustomization.

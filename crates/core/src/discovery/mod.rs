@@ -16,7 +16,7 @@
 
 use memchr::memmem;
 
-use crate::kustomize::files::{Entry, Files};
+use leeward_kustomize::files::{Entry, Files};
 
 mod advice;
 mod application_set;
@@ -26,7 +26,6 @@ mod build_inputs;
 pub(crate) mod build_settings;
 mod chart_inputs;
 mod classify;
-mod compat;
 mod config_objects;
 mod created;
 mod deploy_source;
@@ -51,7 +50,6 @@ mod owners;
 mod parents;
 mod plain;
 mod read_error;
-#[doc(hidden)]
 pub mod remote;
 mod remote_clusters;
 mod rendering;
@@ -75,18 +73,13 @@ mod variables;
 mod tests;
 
 pub use crate::model::argo::argo_sources;
-#[doc(hidden)]
 pub use application_set::{LiveApplications, UnsettledSet};
 pub use build_inputs::list_build_inputs;
 pub use build_inputs::{FOLDER_FIELDS, list_local_inputs};
-#[doc(hidden)]
 pub use build_settings::{BuildSettings, PreparedBuild};
 pub use classify::Tool;
-pub use compat::{find_deployed_roots, find_root_at};
 pub use created::CreatedKustomization;
-#[doc(hidden)]
 pub use deployers::{Deployers, SiteOwner, Stranding};
-#[doc(hidden)]
 pub use former_root::FormerRoot;
 pub use gaps::Gaps;
 pub use incident::follow_moved_root;
@@ -96,7 +89,6 @@ pub use read_error::UnreadableFile;
 pub use resolve::{PathKind, ResolvedPath, read_build_input, resolve};
 pub use root::{Controller, Owner, Root, Transform, TransformEffect};
 pub use root_selection::RepoDiscovery;
-#[doc(hidden)]
 pub use scan::has_yaml_or_json_name;
 pub use secret::{
     Sealing, SealingController, SecretForm, SecretLookup, SecretSource, SecretSources, SecretTree,
@@ -104,7 +96,6 @@ pub use secret::{
 pub use site::{Site, deploys_remotely};
 pub use tree::IndexedTree;
 pub use unmanaged::{ClusterOrigin, UnmanagedCluster};
-#[doc(hidden)]
 pub use unowned_file::UnownedFile;
 
 /// Returns whether any YAML or JSON file contains `text`.

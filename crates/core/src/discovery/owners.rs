@@ -19,7 +19,7 @@ use super::folder_sync::{FolderSync, ManifestScope, SyncSpec};
 use super::graph::IncludeGraph;
 use super::scan::{TreeScan, mentions_controller};
 use super::{Controller, argo, artifact, documents, flux};
-use crate::kustomize::files::Files;
+use leeward_kustomize::files::Files;
 use crate::model::finding::{Finding, ids};
 use crate::model::name::and_more;
 use crate::model::object::Object;

@@ -21,7 +21,7 @@ use super::manifest_file::{Content, ManifestFile, extension};
 use super::scan::TreeScan;
 use super::source_ignore::{Patterns, SourceIgnore, is_ignored_by_default};
 use super::{Controller, Root};
-use crate::kustomize::files::Entry;
+use leeward_kustomize::files::Entry;
 use crate::model::argo::argo_sources;
 use crate::model::config;
 use crate::model::path::RepoPath;

@@ -6,7 +6,7 @@ use std::sync::LazyLock;
 use regex::Regex;
 
 use crate::failure::{Failure, refused};
-use crate::kustomize::encoding;
+use leeward_kustomize::encoding;
 use crate::model::path::RepoPath;
 use crate::model::yaml;
 

@@ -13,7 +13,6 @@ use crate::model::path::RepoPath;
 impl IndexedTree<'_> {
     /// Fetches the remotes of all kustomizations that may be deployed. A kustomization with a remote
     /// cluster then counts as that cluster's manifest.
-    #[doc(hidden)]
     pub fn add_remote_clusters(&mut self, source: &dyn RemoteSource) {
         let paths = self.scan.kustomizations.iter();
         let candidates: Vec<(RemoteReferences, Vec<RepoPath>)> =

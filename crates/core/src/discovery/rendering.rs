@@ -11,8 +11,8 @@ use super::folder_sync::{FolderSync, ManifestScope};
 use super::graph::IncludeGraph;
 use super::kustomization::KUSTOMIZATION_FILE_NAMES;
 use super::{BuildSettings, PreparedBuild, documents, plain};
-use crate::kustomize::files::Files;
-use crate::kustomize::{self, Cache, Options, Restrictor, encoding};
+use leeward_kustomize::files::Files;
+use leeward_kustomize::{Cache, Options, Restrictor, encoding};
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
 
@@ -163,7 +163,7 @@ impl<'a> ResourceIndex<'a> {
         };
         let build = |prepared: anyhow::Result<PreparedBuild<'_>>| {
             let PreparedBuild { files, folder } = prepared.ok()?;
-            kustomize::build(&files, folder.as_str(), &options, cache).ok()
+            leeward_kustomize::build(&files, folder.as_str(), &options, cache).ok()
         };
 
         let mut is_exact = true;
@@ -181,7 +181,7 @@ impl<'a> ResourceIndex<'a> {
         let mut texts = Vec::new();
         for resource in &input.resources {
             if self.graph.kustomizations.contains_key(resource) {
-                if let Ok(built) = kustomize::build(files, resource.as_str(), &options, cache) {
+                if let Ok(built) = leeward_kustomize::build(files, resource.as_str(), &options, cache) {
                     texts.push(built.text);
                     continue;
                 }

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use crate::failure::refused;
-use crate::kustomize::files::{Entry, Files, follow};
-use crate::kustomize::{BuildError, FILE_BYTES};
+use leeward_kustomize::files::{Entry, Files, follow};
+use leeward_kustomize::{BuildError, FILE_BYTES};
 use crate::model::path::RepoPath;
 
 /// The maximum number of links in one path, as on Linux.

@@ -5,13 +5,12 @@
 
 use super::Root;
 use super::rendering::{parse_objects, read_text};
-use crate::kustomize::files::Files;
+use leeward_kustomize::files::Files;
 use crate::model::object::RESTORE_KIND;
 use crate::model::path::RepoPath;
 
 impl Root {
     /// Returns the manifests that have only Restores, unless a known controller applies them.
-    #[doc(hidden)]
     pub fn find_restore_manifests(&self, files: &dyn Files) -> Vec<RepoPath> {
         if self.owner.is_some() {
             return Vec::new();
@@ -31,7 +30,6 @@ impl Root {
     }
 
     /// Returns the root without the files of [`Self::find_restore_manifests`].
-    #[doc(hidden)]
     #[must_use]
     pub fn without_restores(&self, files: &dyn Files) -> Self {
         let restores = self.find_restore_manifests(files);

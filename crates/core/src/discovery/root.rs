@@ -6,8 +6,8 @@ use std::fmt;
 use super::documents::is_non_empty;
 use super::manifest_file::extension;
 use crate::failure::{Failure, refused};
-use crate::kustomize::is_remote;
-use crate::kustomize::restrict::Restrictor;
+use leeward_kustomize::is_remote;
+use leeward_kustomize::restrict::Restrictor;
 use crate::model::argo::argo_sources;
 use crate::model::declaration::Declaration;
 use crate::model::helm::Release;
@@ -113,7 +113,6 @@ pub struct Root {
     /// The Helm releases whose values the root has, before Flux substitutes variables.
     pub releases: Vec<Release>,
     /// For folders without an owner: a script that applies the cluster without kustomize.
-    #[doc(hidden)]
     pub applying_script: Option<RepoPath>,
 }
 
@@ -140,7 +139,6 @@ impl Root {
     }
 
     /// Returns the root as one of its owners deploys it.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_only_owner(&self, owner: Option<&Owner>) -> Self {
         // List the fields instead of using `..self.clone()`. This is called once for each owner,

@@ -17,8 +17,8 @@ use super::read_error::{decode, is_template};
 use super::resolve::{PathKind, resolve};
 use super::script::{MAX_SOURCE_BYTES, Scripts};
 use crate::failure::Failure;
-use crate::kustomize::encoding;
-use crate::kustomize::files::{Entry, Files};
+use leeward_kustomize::encoding;
+use leeward_kustomize::files::{Entry, Files};
 use crate::model::object::{Object, PXC_KIND};
 use crate::model::path::RepoPath;
 
@@ -286,7 +286,6 @@ pub(super) fn defines_whole_cluster(path: &RepoPath, bytes: &[u8]) -> bool {
 }
 
 /// Returns whether the name is that of a YAML, JSON or kustomization file.
-#[doc(hidden)]
 pub fn has_yaml_or_json_name(path: &str) -> bool {
     let name = path.rsplit('/').next().unwrap_or(path);
     KUSTOMIZATION_NAMES.contains(&name)

@@ -13,7 +13,7 @@ mod tree;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::kustomize::files::Entry;
+use leeward_kustomize::files::Entry;
 use crate::model::backup::Storage;
 use crate::model::cluster::ClusterId;
 use crate::model::object::Object;

@@ -7,7 +7,7 @@ use regex::Regex;
 
 use super::scan::TreeScan;
 use super::{Owner, documents};
-use crate::kustomize::files::Entry;
+use leeward_kustomize::files::Entry;
 use crate::model::path::RepoPath;
 
 /// The default exclusions that can match a YAML file (`sourceignore` in fluxcd/pkg).

@@ -17,8 +17,8 @@ use std::sync::Arc;
 
 use super::*;
 use crate::failure::{FailureKind, hint_of, kind_of};
-use crate::kustomize::files::{Memory, ReadError};
-use crate::kustomize::restrict::Restrictor;
+use leeward_kustomize::files::{Memory, ReadError};
+use leeward_kustomize::restrict::Restrictor;
 use crate::model::path::RepoPath;
 
 const CLUSTER: &str =
@@ -106,7 +106,7 @@ impl TestRepo {
     }
 
     fn root_at(&self, root: &str) -> Result<Root, anyhow::Error> {
-        find_root_at(self, &self.paths(), &self.remotes, &path(root))
+        IndexedTree::read(self, &self.paths(), &self.remotes)?.root_at(&path(root))
     }
 
     /// Returns the build inputs of `root`, separated by spaces.

@@ -21,9 +21,9 @@ use super::{
     Controller, IncidentFile, LiveApplications, Root, find_incident_files, kustomization, plain,
 };
 use crate::failure::{Failure, refused};
-use crate::kustomize::encoding;
-use crate::kustomize::files::{Entry, Files};
-use crate::kustomize::restrict::Restrictor;
+use leeward_kustomize::encoding;
+use leeward_kustomize::files::{Entry, Files};
+use leeward_kustomize::restrict::Restrictor;
 use crate::model::config::{CONFIG_FILE_NAMES, Config, HelmValuesEntry, LoadRestrictor};
 use crate::model::declared_sources::DeclaredSources;
 use crate::model::path::RepoPath;
@@ -78,7 +78,6 @@ impl<'a> IndexedTree<'a> {
     ///
     /// # Errors
     /// Fails when a file cannot be read.
-    #[doc(hidden)]
     pub fn read_with(
         files: &'a dyn Files,
         paths: &'a [(String, Entry)],

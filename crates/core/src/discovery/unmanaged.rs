@@ -31,16 +31,12 @@ pub enum ClusterOrigin {
     /// A manifest that nothing in the repository includes or deploys.
     Manifest,
     /// A manifest that this script applies without kustomize.
-    #[doc(hidden)]
     Applied(RepoPath),
     /// The `spec` in a settings file, with the file that reads it, if one was found.
-    #[doc(hidden)]
     Spec(Option<RepoPath>),
     /// The Component in this folder, which nothing includes.
-    #[doc(hidden)]
     UnusedComponent(RepoPath),
     /// A patch for a cluster that is defined elsewhere.
-    #[doc(hidden)]
     Fragment,
 }
 
@@ -63,16 +59,12 @@ pub struct UnmanagedCluster {
     /// The reason why leeward cannot change these Helm values, if the origin does not say it.
     pub obstacle: Option<String>,
     /// Whether the obstacle is one of the unreadable files of the inventory.
-    #[doc(hidden)]
     pub is_unreadable: bool,
     /// The tool that creates the cluster, unless the origin says it.
-    #[doc(hidden)]
     pub tool: Option<Tool>,
     /// The entry of `helmValues` with which leeward could change the cluster.
-    #[doc(hidden)]
     pub helm_values_entry: Option<HelmValuesEntry>,
     /// Whether Git shows that `file` is deployed, so that `notClusters` has no effect on it.
-    #[doc(hidden)]
     pub is_deployed: bool,
 }
 
@@ -88,7 +80,6 @@ impl UnmanagedCluster {
     }
 
     /// Returns whether nothing in the repository uses the file.
-    #[doc(hidden)]
     pub fn is_unreferenced(&self) -> bool {
         matches!(
             self.origin,

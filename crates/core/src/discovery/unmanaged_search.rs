@@ -11,7 +11,7 @@ use super::scan::ClusterFile;
 use super::script::is_literal;
 use super::unmanaged::{ClusterOrigin, UnmanagedCluster, qualified_name};
 use super::{IndexedTree, Root, helm};
-use crate::kustomize::Cache;
+use leeward_kustomize::Cache;
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
 

@@ -11,14 +11,13 @@ use super::kustomization::{self, Kustomization};
 use super::manifest_file::{Content, ManifestFile};
 use super::resolve::read_build_input;
 use super::scan::has_yaml_or_json_name;
-use crate::kustomize::files::Files;
+use leeward_kustomize::files::Files;
 use crate::model::name::and_more;
 use crate::model::path::RepoPath;
 
 /// How a file may reach a cluster although no known owner builds it.
 ///
 /// `source` is the folder of the kustomization that shows the file's effect, or the file itself.
-#[doc(hidden)]
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum UnownedFile {
     /// It belongs to the entry point of a site, which something outside Git applies.

@@ -176,7 +176,6 @@ impl Fleet {
     /// Returns the owner that the live object names in its metadata, so that the caller can read
     /// it. Returns `None` unless `id` may clash with another cluster and has no owner in Git that
     /// could tell them apart.
-    #[doc(hidden)]
     pub fn live_owner(&self, id: &ClusterId, live: &ClusterState) -> Option<ObjectId> {
         if !self.fingerprint(id)?.owners.is_empty() || !self.has_name_clash(id) {
             return None;

@@ -90,7 +90,6 @@ impl<'a> Audit<'a> {
     }
 
     /// Like [`Self::new`], for a restore by a cluster with these `versions`.
-    #[doc(hidden)]
     pub fn for_versions(
         backup: &StoredBackup<'a>,
         depth: Depth,

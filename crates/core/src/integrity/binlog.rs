@@ -51,7 +51,6 @@ pub fn binlog_key_prefix(folder: &str) -> String {
 }
 
 /// Returns the time in the key of a binlog or of its GTID set. `key_prefix` is [`binlog_key_prefix`].
-#[doc(hidden)]
 pub fn binlog_start_time(key_prefix: &str, key: &str) -> Option<Timestamp> {
     let (seconds, _) = key.strip_prefix(key_prefix)?.split_once('_')?;
     Timestamp::from_second(seconds.parse().ok()?).ok()

@@ -75,7 +75,6 @@ pub enum DamageKind {
 }
 
 /// Whether a bucket still has the deleted objects of a backup, as versions behind delete markers.
-#[doc(hidden)]
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum DeletedObjects {
     /// It has at least one.
@@ -94,7 +93,6 @@ const REMARK_SEPARATOR: &str = ". ";
 
 impl Completeness {
     /// If objects are missing, calls `find` and adds where they may still be.
-    #[doc(hidden)]
     pub fn locate_missing_objects(&mut self, find: impl FnOnce() -> DeletedObjects) {
         let Self::Damaged { damage } = self else {
             return;

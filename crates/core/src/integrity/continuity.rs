@@ -54,7 +54,6 @@ pub struct Replay {
     /// A restore up to this time has every transaction; null if no binlog reaches the backup.
     pub until: Option<Timestamp>,
     /// Present if not even the binlogs before a gap or another timeline can be promised: the reason.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub obstacle: Option<String>,
 }
@@ -103,7 +102,6 @@ impl Gap {
 }
 
 impl Continuity {
-    #[doc(hidden)]
     pub fn unusable(cause: ReplayObstacle) -> Self {
         Self::Unusable {
             cause,
@@ -140,7 +138,6 @@ impl Continuity {
     }
 
     /// Returns the change to the cluster without which no backup can use these binlogs.
-    #[doc(hidden)]
     pub fn required_upgrade(&self) -> Option<&'static str> {
         match self {
             Self::Unusable { cause, .. } => cause.required_upgrade(),
@@ -151,7 +148,6 @@ impl Continuity {
     /// Returns this result without its claim that transactions can be replayed. The result is
     /// normally `reason`. A gap, another timeline, an existing obstacle and a failed read keep
     /// their state, so that the need for a new backup or the failure stays visible.
-    #[doc(hidden)]
     #[must_use]
     pub fn without_replay(self, reason: Self) -> Self {
         let earlier_obstacle = self.replay().and_then(|replay| replay.obstacle.clone());

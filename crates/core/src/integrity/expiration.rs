@@ -19,7 +19,6 @@ const SMALLEST_CHUNK_BYTES: u64 = 128;
 const MAX_CHUNK_BYTES: u64 = 5 << 30;
 
 /// An enabled rule that deletes or archives the current versions of objects.
-#[doc(hidden)]
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ExpirationRule {
     pub prefix: String,
@@ -32,7 +31,6 @@ pub struct ExpirationRule {
     pub expiration: Expiration,
 }
 
-#[doc(hidden)]
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum LifecycleAction {
     Delete,
@@ -55,7 +53,6 @@ impl ExpirationRule {
     }
 }
 
-#[doc(hidden)]
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Expiration {
     AfterDays(u32),
@@ -64,7 +61,6 @@ pub enum Expiration {
 }
 
 /// The rules that apply to one backup, or to one folder of binlogs.
-#[doc(hidden)]
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ObjectLifetime {
     expirations: Vec<Expiration>,
@@ -74,7 +70,6 @@ pub struct ObjectLifetime {
 }
 
 /// The lifetimes of a cluster's data, or the reasons why they are unknown.
-#[doc(hidden)]
 #[derive(Debug, Clone, Default)]
 pub struct Expirations {
     /// By the name of the Backup.

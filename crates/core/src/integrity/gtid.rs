@@ -55,14 +55,12 @@ impl GtidSet {
 
     /// Records the node that has executed the set. Statements that Galera does not replicate get
     /// its UUID instead of the cluster's.
-    #[doc(hidden)]
     #[must_use]
     pub fn executed_by(self, node: Option<String>) -> Self {
         Self { node, ..self }
     }
 
     /// Returns the UUID of all transactions, if they have the same.
-    #[doc(hidden)]
     pub fn only_uuid(&self) -> Option<&str> {
         let mut uuids = self.sources().map(uuid_of);
         let first = uuids.next()?;

@@ -131,7 +131,6 @@ impl<'a> StoredBackup<'a> {
     }
 
     /// Returns `backup-my.cnf`, which has the UUID of the node that was backed up.
-    #[doc(hidden)]
     pub fn node_file(&self) -> Option<MetadataFile<'a>> {
         self.data.metadata_file("backup-my.cnf")
     }
@@ -142,20 +141,17 @@ impl<'a> StoredBackup<'a> {
     }
 
     /// Returns whether `xtrabackup --encrypt` has encrypted the files.
-    #[doc(hidden)]
     pub fn is_encrypted(&self) -> bool {
         self.info_file()
             .is_some_and(|file| file.encoding == Encoding::Encrypted)
     }
 
     /// Returns whether the backup has the keys of encrypted tablespaces.
-    #[doc(hidden)]
     pub fn needs_keyring(&self) -> bool {
         self.data.metadata_file("xtrabackup_keys").is_some()
     }
 
     /// Returns the keys of the objects that a restore downloads.
-    #[doc(hidden)]
     pub fn chunk_keys(&self) -> impl Iterator<Item = &'a str> {
         self.chunks().map(|chunk| chunk.object.key.as_str())
     }

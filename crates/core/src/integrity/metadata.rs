@@ -136,7 +136,6 @@ impl MetadataFile<'_> {
     }
 
     /// Parses `server_version` of `xtrabackup_info`.
-    #[doc(hidden)]
     pub fn parse_server_version(&self, object: &[u8]) -> Result<String, FormatError> {
         let text = self.decode(object)?;
         let version = setting(&text, "server_version")
@@ -145,7 +144,6 @@ impl MetadataFile<'_> {
     }
 
     /// Parses `server_uuid` of `backup-my.cnf`, which not every version of xtrabackup writes.
-    #[doc(hidden)]
     pub fn parse_node_uuid(&self, object: &[u8]) -> Result<Option<String>, FormatError> {
         Ok(setting(&self.decode(object)?, "server_uuid").and_then(parse_uuid))
     }

@@ -43,7 +43,6 @@ pub enum Recoverer {
     Unknown,
     /// 1.19: like [`Self::ByName`], but it does not find `sst_info`. It looks for an overlap with
     /// the first UUID of the backup's set, which can be that of an earlier timeline.
-    #[doc(hidden)]
     ByNameFromFirstUuid,
 }
 
@@ -90,7 +89,6 @@ impl<'a> BinlogComparison<'a> {
     /// *late upload*. That is a binlog that began early but has transactions from after the backup,
     /// and so was uploaded after it. The caller then uses `includes_late_uploads` to decide whether
     /// to read on.
-    #[doc(hidden)]
     pub fn lacks_only_late_uploads(&self) -> bool {
         let (later, earlier): (Vec<&Binlog>, Vec<&Binlog>) = self
             .binlogs
@@ -127,7 +125,6 @@ impl<'a> BinlogComparison<'a> {
     }
 
     /// Returns whether these binlogs reach back beyond all that were uploaded after the backup.
-    #[doc(hidden)]
     pub fn includes_late_uploads(&self, upload_times: &UploadTimes) -> bool {
         let backup_start = self.backup_started_at.unwrap_or(Timestamp::MIN);
         upload_times
@@ -140,7 +137,6 @@ impl<'a> BinlogComparison<'a> {
     }
 
     /// Returns the binlogs that a restore downloads, newest first.
-    #[doc(hidden)]
     pub fn downloaded_binlogs(&self) -> Vec<&'a StoredBinlog> {
         let by_key: BTreeMap<&str, &StoredBinlog> = self
             .for_each_version()
@@ -168,7 +164,6 @@ impl<'a> BinlogComparison<'a> {
     }
 
     /// Returns the transactions that a database has after a replay, if that is continuous.
-    #[doc(hidden)]
     pub fn restored_transactions(&self) -> GtidSet {
         let BackupPosition { executed, timeline } = self.position;
         let mut replayed = self.comparable_binlogs();
@@ -495,7 +490,10 @@ mod tests {
             (120, "U:21-30"),
             (200, "U:41-50"),
         ];
-        let with = |cr_version| compare(Recoverer::from_cr_version(cr_version), "U:1-15", &binlogs);
+        let with = |version| {
+ let recoverer = Recoverer::of_version(Version::parse(version).unwrap());
+ compare(recoverer, "U:1-15", &binlogs)
+};
 
         assert!(
             matches!(with("1.20.0"), Continuity::Continuous(replay) if replay.transactions == 35)

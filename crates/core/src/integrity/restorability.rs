@@ -122,7 +122,6 @@ impl Restorability {
 
     /// Returns the binlogs that are being collected, if only an upgrade of the cluster lets a
     /// restore replay them.
-    #[doc(hidden)]
     pub fn binlogs_needing_upgrade(&self) -> Option<&BinlogCheck> {
         self.active_binlogs()
             .filter(|check| check.continuity.required_upgrade().is_some())

@@ -7,14 +7,12 @@ use crate::model::server::split_image;
 use crate::model::version::{NEWEST_KNOWN, Version, VersionRules, VersionSource};
 
 /// Matches the operator's pods, whether they come from its manifests or from its Helm chart.
-#[doc(hidden)]
 pub const OPERATOR_SELECTOR: &str = "app.kubernetes.io/component=operator,app.kubernetes.io/name in (percona-xtradb-cluster-operator,pxc-operator)";
 
 /// The versions that decide what a restore does.
 ///
 /// Unlike in [`VersionRules`], the operator is never assumed to match `crVersion`: an upgrade of
 /// the operator leaves `crVersion` as it was.
-#[doc(hidden)]
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct RestoreVersions {
     pub operator: Option<Version>,
@@ -92,7 +90,6 @@ impl RestoreVersions {
 }
 
 /// Returns the version in the image tag of the operator's pods, if they all have the same.
-#[doc(hidden)]
 pub fn operator_image_version(pods: &[PodState]) -> Option<Version> {
     let containers = pods.iter().flat_map(|pod| &pod.containers);
     let mut versions = containers.filter_map(|container| parse_operator_image(&container.image));

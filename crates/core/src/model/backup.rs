@@ -308,7 +308,6 @@ impl Storage {
 
     /// Returns the address to which this machine connects: [`Self::endpoint`], with a short Service
     /// name completed by the cluster's `namespace`.
-    #[doc(hidden)]
     pub fn qualified_endpoint(&self, namespace: Option<&str>) -> String {
         super::service::qualify(&self.endpoint(), namespace)
     }
@@ -379,7 +378,6 @@ impl Storage {
     }
 
     /// Returns whether two storages connect to the same endpoint, with the same protection.
-    #[doc(hidden)]
     pub fn has_same_connection(&self, other: &Self) -> bool {
         self.endpoint() == other.endpoint()
             && self.uses_plain_http() == other.uses_plain_http()

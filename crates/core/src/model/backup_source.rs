@@ -31,8 +31,7 @@ pub struct BackupSource {
     form: Form,
     #[serde(skip)]
     written_storages: Arc<WrittenStorages>,
-    /// Where the cluster runs. This belongs in `Cluster`, but adding a field there would break the
-    /// released Rust API.
+    /// Where the cluster runs.
     #[serde(skip)]
     pub(super) placement: Arc<Placement>,
 }
@@ -103,7 +102,6 @@ impl BackupSource {
 
     /// Records the storages as Git has them, before variables are substituted. Without this, the
     /// planner sees only the variables that have no value.
-    #[doc(hidden)]
     pub fn set_written_storages(&mut self, storages: WrittenStorages) {
         self.written_storages = Arc::new(storages);
     }

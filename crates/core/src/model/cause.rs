@@ -201,7 +201,6 @@ impl Cause {
     }
 
     /// Returns whether the failure depends on the key, so that another key might work.
-    #[doc(hidden)]
     pub fn is_credential_failure(self) -> bool {
         matches!(
             self,

@@ -36,10 +36,8 @@ pub struct Cluster {
     pub binlog_expiry: BinlogExpiry,
     pub is_mysql_57: bool,
     /// The size that each database pod requests for its data, if it uses a volume claim.
-    #[doc(hidden)]
     #[serde(skip)]
     pub data_volume_size: Option<String>,
-    #[doc(hidden)]
     #[serde(skip)]
     pub server: ServerSettings,
     /// Empty if the cluster has no `spec.backup`.
@@ -48,7 +46,6 @@ pub struct Cluster {
 
 impl Cluster {
     /// Returns the words that stand for the cluster in reports, if its name is unknown.
-    #[doc(hidden)]
     pub fn describe_unnamed(&self) -> Option<String> {
         let file = self.backup_source.location()?.file.as_ref()?;
         self.is_unnamed()
@@ -57,7 +54,6 @@ impl Cluster {
 
     /// Returns whether the cluster comes from a values file without a known release. The name in its
     /// id is then only a placeholder.
-    #[doc(hidden)]
     pub fn is_unnamed(&self) -> bool {
         self.backup_source
             .release()

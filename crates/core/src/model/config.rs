@@ -136,14 +136,12 @@ pub enum LoadRestrictor {
 
 impl Config {
     /// Returns every `[ROOT:][NAMESPACE/]NAME` in the file.
-    #[doc(hidden)]
     pub fn selectors(&self) -> impl Iterator<Item = &str> {
         let in_drill = self.drill.iter().flat_map(DrillSettings::selectors);
         self.clusters.keys().chain(in_drill).map(String::as_str)
     }
 
     /// Lets [`Self::selectors`] match the former ids of clusters too.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_former_ids(mut self, former_ids: FormerIds) -> Self {
         if let Some(drill) = &mut self.drill {
@@ -153,26 +151,22 @@ impl Config {
     }
 
     /// Returns the shared targets and those of each cluster.
-    #[doc(hidden)]
     pub fn all_targets(&self) -> impl Iterator<Item = (&String, &TargetEntry)> {
         let own = self.clusters.values().flat_map(|entry| &entry.targets);
         self.targets.iter().chain(own)
     }
 
     /// Returns the paths of `deployedRoots` and `notClusters`.
-    #[doc(hidden)]
     pub fn sources(&self) -> &DeclaredSources {
         &self.sources
     }
 
     /// Returns `None` if drills are off.
-    #[doc(hidden)]
     pub fn drill(&self) -> Option<&DrillSettings> {
         self.drill.as_ref()
     }
 
     /// Returns false for a live cluster that `notWatched` names.
-    #[doc(hidden)]
     pub fn watches(&self, namespace: &str, name: &str) -> bool {
         let entries = [ALL_CLUSTERS, namespace, &format!("{namespace}/{name}")];
         !entries
@@ -181,19 +175,16 @@ impl Config {
     }
 
     /// Returns whether `targetOrder` chooses among the targets.
-    #[doc(hidden)]
     pub fn has_target_order(&self) -> bool {
         !self.target_order.is_empty()
     }
 
     /// Returns the position of a target in `targetOrder`, where 0 is the most preferred.
-    #[doc(hidden)]
     pub fn target_position(&self, name: &str) -> Option<usize> {
         self.target_order.iter().position(|listed| listed == name)
     }
 
     /// Returns whether the file defines any target of type `s3`.
-    #[doc(hidden)]
     pub fn has_s3_target(&self) -> bool {
         self.all_targets()
             .any(|(_, entry)| entry.r#type == TargetType::S3)

@@ -9,7 +9,6 @@ use super::selector::Selector;
 impl Config {
     /// Returns the context that the keys `ROOT:…` give to the clusters of a root, if they all agree.
     /// It is known even if the root does not build.
-    #[doc(hidden)]
     pub fn root_context(&self, root: &str) -> Option<&str> {
         let mut contexts = self
             .clusters
@@ -24,7 +23,6 @@ impl Config {
 
     /// Returns `NAMESPACE/NAME` for each key whose root has none of the `built` clusters. Such a
     /// cluster may exist although its root does not build, so its name is not unique.
-    #[doc(hidden)]
     pub fn list_unbuilt_names<'a>(
         &self,
         built: impl Iterator<Item = &'a ClusterId>,
@@ -39,7 +37,6 @@ impl Config {
     }
 
     /// Returns whether a root belongs to another site than the context `used`.
-    #[doc(hidden)]
     pub fn is_root_elsewhere(&self, root: &str, used: Option<&str>) -> bool {
         matches!((self.root_context(root), used), (Some(own), Some(used)) if own != used)
     }

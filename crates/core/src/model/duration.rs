@@ -24,7 +24,6 @@ pub fn format_duration(seconds: i64) -> String {
 
 /// Parses a number of seconds, or a duration such as `30s`, `5m` or `1h30m`. Returns `None` for a
 /// negative duration and for a fraction of a second.
-#[doc(hidden)]
 pub fn parse_seconds(text: &str) -> Option<u64> {
     if let Ok(seconds) = text.parse() {
         return Some(seconds);

@@ -115,7 +115,6 @@ impl FormerIds {
 
 impl Cluster {
     /// Returns the id under which the incident that is being planned stores its files and backups.
-    #[doc(hidden)]
     pub fn stored_id(&self) -> &ClusterId {
         let written = self.backup_source.written_storages();
         written.former_id.as_ref().unwrap_or(&self.id)
@@ -123,7 +122,6 @@ impl Cluster {
 
     /// Returns `incident` as it has to be written. A record keeps a former id, because any other change
     /// to it would invalidate the backups that prove its overlay.
-    #[doc(hidden)]
     pub fn to_stored_record(&self, incident: &Incident) -> Incident {
         match &self.backup_source.written_storages().former_id {
             Some(former) => with_cluster_id(incident, former),

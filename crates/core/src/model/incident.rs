@@ -108,7 +108,6 @@ pub struct IncidentCause {
     /// The reason that the user gave.
     pub reason: String,
     /// Set if the incident was opened to deliver this key.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub new_key: Option<NewKey>,
 }
@@ -278,7 +277,6 @@ impl FoundIncident {
 
 impl Incident {
     /// Parses `opened_at`, which is valid in any incident that was read from a file.
-    #[doc(hidden)]
     pub fn opening_time(&self) -> Option<jiff::Timestamp> {
         self.opened_at.parse().ok()
     }
@@ -306,7 +304,6 @@ impl Incident {
 
     /// Returns whether this later outage has reused the target of `earlier`, and both are at stage
     /// `failback`. Only the earlier overlay defines that storage, so one cleanup ends both.
-    #[doc(hidden)]
     pub fn has_left_target_of(&self, earlier: &Self) -> bool {
         let has_failed_back =
             |incident: &Self| incident.action.is_outage() && incident.stage == Stage::Failback;
@@ -397,7 +394,6 @@ impl Incident {
 
     /// Returns the storages on which a backup proves the stage. A buffer that only pauses the binlogs
     /// has no destination, so the storages of the schedules in `spec` take its place.
-    #[doc(hidden)]
     pub fn proof_storages(&self, spec: &BackupSpec) -> Vec<String> {
         let mut storages = self.destination_storages();
         if storages.is_empty() {

@@ -139,7 +139,6 @@ impl ErrorReason {
     }
 
     /// Returns whether the server has responded with an error of its own, or has broken the connection.
-    #[doc(hidden)]
     pub fn is_server_fault(self) -> bool {
         matches!(self, Self::Unreachable | Self::CannotTell)
     }

@@ -76,13 +76,11 @@ impl Endpoint {
     }
 
     /// Returns the host in lower case.
-    #[doc(hidden)]
     pub fn host(&self) -> &str {
         self.authority.rsplit_once(':').unwrap_or_default().0
     }
 
     /// Sets the namespace of the database that uses the endpoint.
-    #[doc(hidden)]
     pub fn set_namespace(&mut self, namespace: Option<&str>) {
         self.namespace = namespace
             .filter(|namespace| service::full_name(&self.authority, namespace).is_some())
@@ -90,36 +88,30 @@ impl Endpoint {
     }
 
     /// Sets the site of the database that uses the endpoint. The namespace has to be set first.
-    #[doc(hidden)]
     pub fn set_site(&mut self, site: Option<&SiteAccess>) {
         self.site = self.service_port().and(site).cloned();
     }
 
-    #[doc(hidden)]
     pub fn site(&self) -> Option<&SiteAccess> {
         self.site.as_ref()
     }
 
     /// Returns the Service to which a port can be forwarded, if the host may be one.
-    #[doc(hidden)]
     pub fn service_port(&self) -> Option<ServicePort> {
         ServicePort::parse(&self.authority, self.namespace.as_deref())
     }
 
     /// Like [`Self::server`], but also differs between sites that each have a Service of the name.
-    #[doc(hidden)]
     pub fn server_on_site(&self) -> (String, Option<SiteAccess>) {
         (self.server(), self.site.clone())
     }
 
     /// Returns `NAME.NAMESPACE.svc` if the host is a short Service name in a known namespace.
-    #[doc(hidden)]
     pub fn service_name(&self) -> Option<String> {
         service::full_name(&self.authority, self.namespace.as_deref()?)
     }
 
     /// Like [`Self::authority`], but differs between namespaces that each have a Service of the name.
-    #[doc(hidden)]
     pub fn server(&self) -> String {
         service::qualify(&self.authority, self.namespace.as_deref())
     }
@@ -176,7 +168,6 @@ pub fn canonical_endpoint_in_region(url: &str, region: Option<&str>) -> String {
 ///
 /// Up to version 0.3, leeward recorded the names of variables in lower case. Up to version 0.4, it
 /// cut a placeholder at its first `/` or `#`, as if it were a URL.
-#[doc(hidden)]
 pub fn is_recorded_endpoint(recorded: &str, endpoint: &str) -> bool {
     let is_cut_placeholder = has_placeholder(endpoint)
         && (endpoint.split(['/', '#']).next())
@@ -186,7 +177,6 @@ pub fn is_recorded_endpoint(recorded: &str, endpoint: &str) -> bool {
 
 /// Maps an alias of an Amazon S3 endpoint to `s3.REGION.amazonaws.com:443`. Global endpoints use
 /// the client's `region`.
-#[doc(hidden)]
 pub fn canonical_aws_endpoint(authority: &str, region: Option<&str>) -> Option<String> {
     // The host is `s3[-fips][VARIANT].amazonaws.com[.cn]`, with an optional `.dualstack` label.
     let (host, _) = authority.rsplit_once(':')?;

@@ -12,7 +12,6 @@ use serde_json::Value;
 pub const PXC_GROUP: &str = "pxc.percona.com";
 pub const PXC_KIND: &str = "PerconaXtraDBCluster";
 pub const BACKUP_KIND: &str = "PerconaXtraDBClusterBackup";
-#[doc(hidden)]
 pub const RESTORE_KIND: &str = "PerconaXtraDBClusterRestore";
 
 /// The identity of a Kubernetes object.

@@ -8,7 +8,6 @@ use super::name::parse_object_name;
 use super::service::ServiceName;
 
 /// Selects the API server of a site.
-#[doc(hidden)]
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct SiteAccess {
     /// `None` selects the current context, or the service account of a pod.
@@ -17,7 +16,6 @@ pub struct SiteAccess {
 }
 
 /// One port of a Service.
-#[doc(hidden)]
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ServicePort {
     pub namespace: String,
@@ -30,7 +28,6 @@ pub struct ServicePort {
 }
 
 /// The pod and the container port that receive the connections to a [`ServicePort`].
-#[doc(hidden)]
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Backend {
     pub pod: String,
@@ -38,7 +35,6 @@ pub struct Backend {
 }
 
 /// The reason why a [`ServicePort`] has no [`Backend`]. It completes "the Service ...".
-#[doc(hidden)]
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum BackendError {
     #[error("has no ready pod")]

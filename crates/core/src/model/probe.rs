@@ -43,10 +43,8 @@ pub enum ProbeFinding {
     /// The clock skew is too large for signed requests.
     ClockDiffers,
     /// The requests went through this proxy.
-    #[doc(hidden)]
     Proxy,
     /// A request failed or was not sent, and a proxy or a port forward may be the cause.
-    #[doc(hidden)]
     ProxyFailed,
 }
 
@@ -145,13 +143,10 @@ pub struct ProbeLog {
     pub ca_certificate: Option<ValidityPeriod>,
     /// Whether the host accepted or refused the connection, which shows that this machine has a route
     /// to it. It is not saved.
-    #[doc(hidden)]
     pub has_reached_host: bool,
     /// The Service and the context, if the requests went through a port forward. It is not saved.
-    #[doc(hidden)]
     pub forward: Option<String>,
     /// How to bypass or correct the proxy, or to allow the forward. It is not saved.
-    #[doc(hidden)]
     pub proxy_hint: Option<Hint>,
 }
 
@@ -233,13 +228,11 @@ impl ProbeLog {
     }
 
     /// Returns the URL of the proxy, without its user and password.
-    #[doc(hidden)]
     pub fn proxy(&self) -> Option<&str> {
         self.detail(ProbeFinding::Proxy)
     }
 
     /// Records that a Service has no backend. kube-proxy refuses every connection to such a Service.
-    #[doc(hidden)]
     pub fn push_service_outage(&mut self, url: &str, reason: &str) {
         self.push_line(format!(
             "connection: {url}: {reason}, so pods get: connection refused"
@@ -249,7 +242,6 @@ impl ProbeLog {
 
     /// Describes a failure that a proxy or a port forward may have caused. The message calls the
     /// storage `name`.
-    #[doc(hidden)]
     pub fn describe_proxy_failure(&self, name: &str) -> Option<String> {
         let cause = self.detail(ProbeFinding::ProxyFailed)?;
         Some(match (self.proxy(), &self.forward) {
@@ -266,7 +258,6 @@ impl ProbeLog {
     }
 
     /// Returns a finding about the proxy, or `None` if the probe of `server` used none.
-    #[doc(hidden)]
     pub fn proxy_finding(&self, server: &str) -> Option<Finding> {
         if let Some(message) = self.describe_proxy_failure(server) {
             return Some(

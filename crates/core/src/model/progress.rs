@@ -125,12 +125,10 @@ pub struct Progress {
 }
 
 impl Progress {
-    #[doc(hidden)]
     pub const END_OF_RETENTION: &str = "the end of the retention for the backups from the outage";
     pub(crate) const NEXT_SCHEDULED_BACKUP: &str = "the next scheduled backup";
 
     /// Returns the awaited event, unless it needs a repair or can be days away.
-    #[doc(hidden)]
     pub fn imminent_event(&self) -> Option<&str> {
         let event = self.waiting_for.as_deref()?;
         let is_distant = matches!(self.reason, Reason::OriginalStorage | Reason::OtherClusters)
@@ -167,7 +165,6 @@ impl Progress {
 
 /// Whether a cluster has a recent backup of its present history, working storages, the settings of
 /// Git, and its binlogs.
-#[doc(hidden)]
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum ProtectionState {
@@ -181,7 +178,6 @@ pub enum ProtectionState {
 }
 
 /// The verdict on one cluster.
-#[doc(hidden)]
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Protection {
     /// Whether the cluster is protected.

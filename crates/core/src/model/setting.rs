@@ -61,7 +61,6 @@ macro_rules! settings {
 
         impl Setting {
             /// Returns every setting, in the order of the table.
-            #[doc(hidden)]
             pub fn all() -> impl Iterator<Item = Self> {
                 [$(Self::$name),*].into_iter()
             }
@@ -197,7 +196,6 @@ settings! {
 
 impl Setting {
     /// Returns every setting, starting with those whose flags also describe a new storage.
-    #[doc(hidden)]
     pub fn in_flag_order() -> Vec<Self> {
         let mut settings: Vec<Self> = Self::all().collect();
         settings.sort_by_key(|setting| !setting.has_shared_flag());
@@ -205,7 +203,6 @@ impl Setting {
     }
 
     /// Returns whether actions other than a repair use the flag too, to describe a new storage.
-    #[doc(hidden)]
     pub fn has_shared_flag(self) -> bool {
         matches!(self, Self::Region | Self::Endpoint | Self::CaBundle)
     }

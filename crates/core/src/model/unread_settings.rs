@@ -11,7 +11,6 @@ use super::observed::ClusterState;
 
 impl Cluster {
     /// Returns a description of each layer of Helm values that leeward cannot read.
-    #[doc(hidden)]
     pub fn unread_values(&self) -> &[String] {
         match self.backup_source.release() {
             Some(release) => &release.unread,
@@ -50,7 +49,6 @@ impl Cluster {
     }
 
     /// Returns a setting that a new key for `storage` needs, if only unread values may have it.
-    #[doc(hidden)]
     pub fn find_unread_key_setting(&self, storage: &Storage) -> Option<&'static str> {
         if self.is_secret_unknown(storage) {
             Some("credentialsSecret")
@@ -61,7 +59,6 @@ impl Cluster {
 
     /// Returns the endpoint that `incident` is about, for messages. Returns `None` if the incident
     /// has recorded the default, Amazon S3, although unread values may have another endpoint.
-    #[doc(hidden)]
     pub fn known_endpoint<'a>(&self, incident: &'a Incident) -> Option<&'a str> {
         let names = incident.affected.storages.iter();
         let is_unknown = names
@@ -72,13 +69,11 @@ impl Cluster {
 
     /// Returns the backup settings with what only the `live` cluster shows: the values of
     /// variables, and the settings from unread values.
-    #[doc(hidden)]
     pub fn backup_on_site(&self, live: &BackupSpec) -> BackupSpec {
         self.fill_unread_settings(&fill_from_live(&self.backup, live), live)
     }
 
     /// Returns the cluster with [`Self::backup_on_site`], or unchanged without valid live settings.
-    #[doc(hidden)]
     #[must_use]
     pub fn on_site(&self, live: Option<&ClusterState>) -> Self {
         let mut cluster = self.clone();

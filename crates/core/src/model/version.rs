@@ -303,7 +303,6 @@ impl VersionRules {
 
 /// Removes the session token from a Secret if backups ignore it. An unknown `crVersion` counts as
 /// current, and an unsupported one cannot be relied on to use the token.
-#[doc(hidden)]
 pub fn remove_ignored_token(mut secret: Value, cr_version: Option<Version>) -> Value {
     let uses_token = VersionRules::new(None, cr_version)
         .is_ok_and(|rules| !rules.has_quirk(Quirk::IgnoresSessionToken));

@@ -52,7 +52,6 @@ pub fn parse_documents(text: &str) -> Result<Vec<Value>, Failure> {
 
 /// Like [`parse_documents`], with Helm's rules: the last of two equal keys counts, and `yes` and
 /// `off` are booleans.
-#[doc(hidden)]
 pub fn parse_helm_values(text: &str) -> Result<Vec<Value>, Failure> {
     let text = strip_bom(text);
     check_limits(text, MAX_MANIFEST_BYTES, MAX_VALUES_NODES)?;

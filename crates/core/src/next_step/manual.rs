@@ -29,7 +29,6 @@ pub struct ManualCommands<'a> {
 }
 
 /// Binlogs that a change by hand has turned off.
-#[doc(hidden)]
 pub struct PausedBinlogs {
     pub message: String,
     pub next_stage: SuggestedCommand,
@@ -37,7 +36,6 @@ pub struct PausedBinlogs {
 
 impl ManualCommands<'_> {
     /// Returns `None` unless an open incident has left point-in-time recovery off.
-    #[doc(hidden)]
     pub fn find_paused_binlogs(&self) -> Option<PausedBinlogs> {
         let was_enabled = self.open_incidents.iter().any(|open| open.pitr.was_enabled);
         if self.spec.pitr.enabled || !was_enabled {

@@ -108,7 +108,6 @@ pub fn is_destination_result(finding: &Finding) -> bool {
 }
 
 impl ClusterPlan {
-    #[doc(hidden)]
     pub fn destinations(&self, stage: Stage) -> Vec<Destination<'_>> {
         self.incident
             .iter()
@@ -118,7 +117,6 @@ impl ClusterPlan {
 
     /// Adds the findings of probes. They replace earlier results for the destination, unless those are
     /// worse. None of them refuses the plan, because the pods may reach what this machine does not.
-    #[doc(hidden)]
     pub fn add_probe_findings(&mut self, added: &[Finding]) {
         let added = added.iter().map(|finding| Finding {
             level: finding.level.max(Level::Warn),

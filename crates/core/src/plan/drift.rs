@@ -57,7 +57,6 @@ pub fn check_added_schedules(
 
 /// Returns whether `storage` has a schedule that the incident has not moved, and can no longer move
 /// because its stage protect is over.
-#[doc(hidden)]
 pub fn needs_new_incident(incident: &Incident, backup: &BackupSpec, storage: &str) -> bool {
     let mut schedules = backup.schedules_on(storage);
     incident.stage == Stage::Resume

@@ -19,13 +19,11 @@ pub(super) fn script_command(cluster: &ClusterId, access_flags: &Arguments) -> S
 
 impl ClusterPlan {
     /// Returns whether this cleanup is refused until Backups are deleted.
-    #[doc(hidden)]
     pub fn awaits_deletion(&self) -> bool {
         self.findings.iter().any(is_deletion_refusal)
     }
 
     /// Adds to that refusal whether the Backups on `storages` may go now, and otherwise what it waits for.
-    #[doc(hidden)]
     pub fn explain_held_backups(&mut self, deletions: &DeletionPlan, storages: &[String]) {
         let mut findings = self.findings.iter_mut();
         let Some(refusal) = findings.find(|finding| is_deletion_refusal(finding)) else {
@@ -54,7 +52,6 @@ impl ClusterPlan {
     }
 
     /// Reports the binlogs on a storage that this cleanup removes. `hold` is the reason to keep them.
-    #[doc(hidden)]
     pub fn report_binlogs(&mut self, storage: &Storage, hold: Option<&str>, access: &Arguments) {
         let location = storage.resolved(storage.binlog_location().unwrap_or_default());
         let finding = if let Some(reason) = hold {

@@ -13,9 +13,7 @@ mod binlog_switch;
 mod binlogs;
 mod changes;
 mod cluster_plan;
-mod compat;
 mod desired;
-#[doc(hidden)]
 pub mod destination;
 mod drift;
 mod failback_proof;
@@ -34,7 +32,6 @@ mod request;
 mod retention;
 mod rotate;
 mod schedule_name;
-#[doc(hidden)]
 pub mod selection;
 mod site_check;
 mod site_folder;
@@ -55,8 +52,6 @@ pub use binlog_switch::{
 };
 pub use changes::{BackupChange, StorageRole};
 pub use cluster_plan::ClusterPlan;
-pub use compat::{LeftoverBinlogs, find_open_incident};
-#[doc(hidden)]
 pub use drift::needs_new_incident;
 pub use drift::{
     check_added_schedules, check_binlogs_away, check_inherited_schedules, find_returned_schedule,
@@ -65,7 +60,6 @@ pub use failback_proof::failback_proof_storages;
 pub(crate) use failover::POD_FIELDS;
 pub use failover::target_from_patch;
 pub use guard::installations::{check_revisions, warn_shared_root};
-#[doc(hidden)]
 pub use guard::repository::refuse_owner_override;
 pub(crate) use guard::schedule::check_cron;
 pub(crate) use guard::settings::check_settings;

@@ -72,7 +72,6 @@ impl ClusterPlan {
     }
 
     /// Like [`Self::required_secrets`], with the names that only the `live` settings show.
-    #[doc(hidden)]
     pub fn required_secrets_on_site(
         &self,
         stage: Stage,
@@ -117,7 +116,6 @@ impl ClusterPlan {
 
     /// Reports a kubeconfig that cannot be used. A context that it lacks is probably a typing error, so
     /// that is a warning. A machine without any kubeconfig plans offline.
-    #[doc(hidden)]
     pub fn report_unusable_access(&mut self, failure: Failure) {
         let is_context_wrong =
             matches!(&failure.hint, Some(Hint::Flags(flags)) if flags.has_flag(Flag::CONTEXT));

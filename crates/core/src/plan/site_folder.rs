@@ -136,7 +136,6 @@ pub(super) fn find_location_variable(storage: &Storage) -> Option<&str> {
 
 impl ClusterPlan {
     /// Returns the changes with the variables of each new location in place of their values.
-    #[doc(hidden)]
     pub fn changes_with_location_variables(&self) -> Vec<BackupChange> {
         let mut changes = self.changes.clone();
         for change in &mut changes {
@@ -150,7 +149,6 @@ impl ClusterPlan {
     }
 
     /// Returns a location that the merge adds, and that is not known to be the same on all sites.
-    #[doc(hidden)]
     pub fn find_site_dependent_location(&self) -> Option<String> {
         let written = self.cluster.backup_source.written_storages();
         self.changes_on_merge.iter().find_map(|change| {

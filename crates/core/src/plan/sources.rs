@@ -12,7 +12,6 @@ impl Plan {
     /// Refuses each cluster whose source is contradicted, and returns the assumptions about the others.
     ///
     /// After stage protect, a contradiction is only a warning, so that an incident can still end.
-    #[doc(hidden)]
     pub fn check_sources(&mut self, provenances: &BTreeMap<ClusterId, Provenance>) -> Vec<Finding> {
         let is_first_stage = self.stage == Stage::Protect;
         let mut assumptions = Vec::new();

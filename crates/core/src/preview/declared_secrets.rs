@@ -14,7 +14,6 @@ pub(crate) type SecretName = (Option<String>, String);
 type RootSecrets = BTreeMap<SecretName, Option<BTreeSet<String>>>;
 
 /// The Secrets that the changed roots have, or that an operator generates from their objects.
-#[doc(hidden)]
 #[derive(Default)]
 pub struct DeclaredSecrets {
     /// The Secrets of each root before and after the change.

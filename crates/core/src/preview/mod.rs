@@ -31,7 +31,6 @@ mod outcome;
 mod phrases;
 mod redaction;
 mod release;
-#[doc(hidden)]
 pub mod restore;
 mod root;
 pub mod schema;
@@ -49,10 +48,8 @@ pub use controller::namespaces::resolve_namespaces;
 pub use controller::related::related_object_to_read;
 pub use controller::target::is_different_owner;
 pub use controller::{RootController, controller_objects_to_read, find_controller};
-#[doc(hidden)]
 pub use declared_secrets::DeclaredSecrets;
 pub(crate) use diff::field_path::pointers_overlap;
-#[doc(hidden)]
 pub use flux::release::FluxInGit;
 pub use input::{ApplyMethod, MergeTarget, PreviewOptions, RootChange, SecretReading};
 pub(crate) use outcome::NAME_POINTER;

@@ -214,7 +214,6 @@ impl RootPreview {
     }
 
     /// Returns whether the API server refused a read for lack of rights.
-    #[doc(hidden)]
     pub fn is_forbidden(&self) -> bool {
         (self.errors()).any(|error| error.reason == ErrorReason::Forbidden)
     }

@@ -127,7 +127,6 @@ impl ReleaseChange {
 
     /// Returns whether `root` has the release in both revisions, but leeward can predict its cluster in
     /// only one. That is neither a deletion nor a creation.
-    #[doc(hidden)]
     pub fn is_predicted_once(
         &self,
         root: &RootChange,

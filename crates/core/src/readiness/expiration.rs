@@ -15,7 +15,6 @@ const LONGER_RULE_HINT: &str =
     "raise the days of the bucket's lifecycle rule, or back up more often";
 
 /// The live state of one cluster, and the rules of its buckets.
-#[doc(hidden)]
 pub struct ExpirationFacts<'a> {
     pub spec: &'a BackupSpec,
     pub backups: &'a [BackupObject],

@@ -73,7 +73,6 @@ impl From<ClusterPlan> for ProvenRecovery {
 
 impl ProvenRecovery {
     /// Accepts a plan, unless it has a warning that only a person may accept.
-    #[doc(hidden)]
     pub fn from_plan(plan: ClusterPlan) -> Result<Self, RehearsalError> {
         let mut findings = plan.findings.iter();
         match findings.find(|finding| finding.id == ids::ENCRYPTION_DROPPED) {
@@ -86,7 +85,6 @@ impl ProvenRecovery {
     }
 
     /// Returns a recovery whose plan has no findings and needs no Secret.
-    #[doc(hidden)]
     pub fn from_storages(storages: Vec<Storage>) -> Self {
         Self {
             storages,
@@ -117,7 +115,6 @@ impl ProvenRecovery {
 
     /// Returns a refusal if a Secret of the target is missing or incomplete. A Secret that is in
     /// Git but not applied yet gets only a warning, because it may still arrive.
-    #[doc(hidden)]
     pub fn judge_secrets(&self, target: &str) -> Option<Finding> {
         if let Some(problem) = self
             .with_ids(&[ids::SECRET_MISSING, ids::SECRET_INCOMPLETE])
@@ -212,7 +209,6 @@ impl OutageRehearsal {
 }
 
 /// Reports a storage with several targets, among which `advance` does not choose.
-#[doc(hidden)]
 pub fn check_target_choice(config: &Config, outages: &[OutageRehearsal]) -> Option<CheckResult> {
     if config.has_target_order() {
         return None;
@@ -251,7 +247,6 @@ pub fn check_missing_target(
 }
 
 /// Like [`check_missing_target`], with the `namespace` that completes a short Service name.
-#[doc(hidden)]
 pub fn check_missing_target_in(
     namespace: Option<&str>,
     spec: &BackupSpec,

@@ -58,7 +58,6 @@ pub use target_choice::{
     TargetCandidate, TargetChoice, TargetObstacle, choose_target, keep_better_targets,
 };
 pub use versions::{judge_versions, require_known_operator};
-#[doc(hidden)]
 pub use warnings::warn_target_on_own_server;
 pub use warnings::{
     warn_ambiguous_target, warn_damaged_backups, warn_drift, warn_excluded_from_flux,

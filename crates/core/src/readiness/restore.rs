@@ -91,7 +91,6 @@ impl RestoreFacts<'_> {
 }
 
 /// Returns a problem if a Restore has failed halfway, and no backup has followed it.
-#[doc(hidden)]
 pub fn check_interrupted_restore(
     restores: &[RestoreObject],
     cluster: &ClusterState,

@@ -24,7 +24,6 @@ const SEPARATION_HINT: &str =
 type Folder = (ServerId, (String, String));
 
 /// The writers of each folder, across the clusters of a repository.
-#[doc(hidden)]
 #[derive(Default)]
 pub struct SharedFolders {
     collectors: BTreeMap<Folder, Vec<Writer>>,
@@ -61,7 +60,6 @@ pub(crate) struct FolderUser<'a> {
 }
 
 /// The failed checks and the warnings of each cluster.
-#[doc(hidden)]
 pub type FolderConflicts = BTreeMap<ClusterId, (Vec<CheckResult>, Vec<Finding>)>;
 
 impl SharedFolders {

@@ -11,7 +11,6 @@ use crate::model::service::is_service;
 
 /// Returns a refusal if backups to `storage` would fail, a warning if this machine cannot tell, and
 /// otherwise a note. `key` names the key that was sent, or says why there was none.
-#[doc(hidden)]
 pub fn judge_target(
     target: &str,
     storage: &Storage,
@@ -70,7 +69,6 @@ pub fn judge_target(
 }
 
 /// Like [`judge_target`], for a storage on volumes. `classes` are the `StorageClasses` of its site.
-#[doc(hidden)]
 pub fn judge_volume_target(target: &str, storage: &Storage, classes: &[Value]) -> Finding {
     let result = check_storage_class(storage, classes);
     match result.state {
@@ -85,7 +83,6 @@ pub fn judge_volume_target(target: &str, storage: &Storage, classes: &[Value]) -
 }
 
 /// Returns the warning for a target that may or may not work.
-#[doc(hidden)]
 pub fn unchecked_target(target: &str, reason: &str) -> Finding {
     let message = format!("it is not known whether target `{target}` works: {reason}");
     Finding::warn(ids::TARGET_NOT_CHECKED, message).hint(format!(
@@ -96,7 +93,6 @@ pub fn unchecked_target(target: &str, reason: &str) -> Finding {
 /// Marks the passed probe of a Service as not checked, in a repository with several sites. This
 /// machine resolves the Services of one site at most, so the probe may have reached another site's
 /// storage. A failed probe keeps its result, because at least one site has that problem.
-#[doc(hidden)]
 pub fn discount_service_probe(
     result: CheckResult,
     storage: &Storage,
@@ -119,7 +115,6 @@ pub fn discount_service_probe(
 }
 
 /// Returns the note for a destination to which no request was sent.
-#[doc(hidden)]
 pub fn untested_target(target: &str, reason: &str) -> Finding {
     Finding::note(
         ids::TARGET_NOT_CHECKED,
@@ -128,7 +123,6 @@ pub fn untested_target(target: &str, reason: &str) -> Finding {
 }
 
 /// Returns the note for a storage on which `key` has tested the key that a rotation delivers.
-#[doc(hidden)]
 pub fn accepted_new_key(storage: &str) -> Finding {
     Finding::note(
         ids::TARGET_CHECKED,
@@ -137,7 +131,6 @@ pub fn accepted_new_key(storage: &str) -> Finding {
 }
 
 /// Returns the result for a destination with several storages. It passes only if all of them do.
-#[doc(hidden)]
 pub fn worst_target_result(results: impl IntoIterator<Item = Finding>) -> Option<Finding> {
     results
         .into_iter()

@@ -40,7 +40,6 @@ pub fn judge_versions(
 }
 
 /// Keeps a cluster from being ready if leeward does not know which rules its restore follows.
-#[doc(hidden)]
 pub fn require_known_operator(versions: RestoreVersions) -> Option<CheckResult> {
     let (reason, hint) = match versions.operator {
         None => (

@@ -28,7 +28,6 @@ pub fn warn_ambiguous_target(config: &Config, outages: &[OutageRehearsal]) -> Op
 }
 
 /// Warns if only volumes are left for an outage, because each S3 target is on the server that would fail.
-#[doc(hidden)]
 pub fn warn_target_on_own_server(
     config: &Config,
     cluster: &Cluster,
@@ -102,7 +101,6 @@ pub fn warn_excluded_from_flux(state: &ClusterState) -> Option<Finding> {
 
 /// Warns about each schedule with a time zone that the operator's image cannot look up, unless one of
 /// `backups` shows that it runs (docs/internals/operator.md 12.32).
-#[doc(hidden)]
 pub fn warn_missing_zone_files(
     spec: &BackupSpec,
     operator: Option<Version>,

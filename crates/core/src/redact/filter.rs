@@ -116,7 +116,6 @@ impl SecretFilter {
     }
 
     /// Like [`Self::declare`], for a cluster whose Kustomization or Application is in Git too.
-    #[doc(hidden)]
     pub fn declare_owned(
         &mut self,
         cluster: &Cluster,
@@ -165,7 +164,6 @@ impl SecretFilter {
     }
 
     /// Adds the targets of `leeward.yaml`, whose settings are public.
-    #[doc(hidden)]
     pub fn declare_targets(&mut self, config: &Config) {
         let own_targets = config.clusters.values().flat_map(|entry| &entry.targets);
         for (name, entry) in config.targets.iter().chain(own_targets) {
@@ -183,7 +181,6 @@ impl SecretFilter {
     }
 
     /// Adds a target that the user has described with flags.
-    #[doc(hidden)]
     pub fn declare_target(&mut self, target: &Target) {
         if let Target::S3(target) = target {
             let s3 = json!({
@@ -209,7 +206,6 @@ impl SecretFilter {
     }
 
     /// Adds the settings that Git has for a cluster that no root builds.
-    #[doc(hidden)]
     pub fn declare_settings(&mut self, backup: &BackupSpec) {
         let settings = to_settings(&backup.value, &Value::Null);
         if !self.other_settings.contains(&settings) {
@@ -219,7 +215,6 @@ impl SecretFilter {
     }
 
     /// Adds a kubeconfig context. A probe's log names it.
-    #[doc(hidden)]
     pub fn declare_context(&mut self, name: &str) {
         if self.contexts.insert(name.to_owned()) {
             self.builder = None;
@@ -228,7 +223,6 @@ impl SecretFilter {
 
     /// Records that every root was visited, or that there is no repository. Until then, any cluster
     /// may still turn out to have a reference in Git.
-    #[doc(hidden)]
     pub fn declare_all_roots(&mut self) {
         if !self.has_all_roots {
             self.has_all_roots = true;
@@ -237,7 +231,6 @@ impl SecretFilter {
     }
 
     /// Records that a root could not be read. An address that no other root has may then be secret.
-    #[doc(hidden)]
     pub fn declare_unread_root(&mut self) {
         if !self.has_unread_root {
             self.has_unread_root = true;
@@ -315,7 +308,6 @@ impl SecretFilter {
     }
 
     /// Returns `NAMESPACE/NAME` of each cluster with a hidden setting that Git does not explain.
-    #[doc(hidden)]
     pub fn list_unknown_sources(&mut self) -> BTreeSet<String> {
         let mut candidates = Vec::new();
         let by_namespace = self.observations.values().flat_map(BTreeMap::values);

@@ -36,7 +36,6 @@ pub use filter::SecretFilter;
 pub use line::redact_lines;
 pub use names::is_sensitive_key;
 pub use redactor::{Redactor, redact_url_credentials};
-#[doc(hidden)]
 pub use resolved::{Resolved, redact_quoted, secret_filter, trace_sources};
 pub(crate) use resolved::{hide_in_object, serialize_quoted, serialize_resolved};
 pub use sanitize::sanitize_line;

@@ -1,6 +1,6 @@
 //! A setting together with its origin.
 //!
-//! The released types hold their settings as plain strings, and cannot gain a field. So the process
+//! The types of the model hold their settings as plain strings. So the process
 //! has one [`SecretFilter`], which learns from every cluster that is read from Git or from an API
 //! server, and [`Resolved`] looks up the origin there.
 
@@ -27,14 +27,12 @@ const QUOTED_FIELDS: [&str; 6] = ["comments", "error", "image", "imageID", "mess
 static FILTER: LazyLock<Mutex<SecretFilter>> = LazyLock::new(Mutex::default);
 
 /// Returns the filter of this process. It hides the settings of a live cluster until Git is added.
-#[doc(hidden)]
 pub fn secret_filter() -> MutexGuard<'static, SecretFilter> {
     FILTER.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Tells the filter what the live owners show about each cluster among `objects` whose source Git
 /// leaves unknown. `read` returns those of the requested owners that it finds.
-#[doc(hidden)]
 pub fn trace_sources<'a>(
     objects: impl IntoIterator<Item = &'a Value>,
     mut read: impl FnMut(&BTreeSet<ObjectId>) -> Vec<(ObjectId, Value)>,
@@ -69,7 +67,6 @@ pub fn trace_sources<'a>(
 /// Hides the values from Secrets in a log line, the error of a server or a status message.
 ///
 /// This searches for words, so it must not get a text from Git or from leeward itself.
-#[doc(hidden)]
 pub fn redact_quoted(text: &str) -> String {
     secret_filter().redact(text)
 }
@@ -78,7 +75,6 @@ pub fn redact_quoted(text: &str) -> String {
 ///
 /// `Display`, `Debug` and `Serialize` write that part as Git spells it, or else as `***`.
 #[derive(Clone, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct Resolved {
     value: String,
     /// `None` if the value may be shown.
@@ -143,7 +139,7 @@ impl Serialize for Resolved {
     }
 }
 
-/// Serializes a released `String` or `Option<String>` field as a [`Resolved`].
+/// Serializes a `String` or `Option<String>` field as a [`Resolved`].
 pub(crate) fn serialize_resolved<T, S>(field: &T, serializer: S) -> Result<S::Ok, S::Error>
 where
     T: Clone + Into<Option<String>>,
@@ -196,12 +192,10 @@ fn hide_in_field(field: &str, value: &mut Value, endpoint: Option<&str>) {
 
 impl Storage {
     /// Returns one of the storage's settings, or an address that is made of them, with its origin.
-    #[doc(hidden)]
     pub fn resolved(&self, value: impl AsRef<str>) -> Resolved {
         Resolved::at(&self.endpoint(), value)
     }
 
-    #[doc(hidden)]
     pub fn resolved_endpoint(&self) -> Resolved {
         self.resolved(self.endpoint())
     }
@@ -209,7 +203,6 @@ impl Storage {
 
 impl Cluster {
     /// Returns the server of `storage` for a message, or `***` if unread Helm values may have it.
-    #[doc(hidden)]
     pub fn display_endpoint(&self, storage: &Storage) -> String {
         if self.is_endpoint_unknown(storage) {
             return REDACTED.to_owned();
@@ -220,7 +213,6 @@ impl Cluster {
 }
 
 impl Endpoint {
-    #[doc(hidden)]
     pub fn resolved_url(&self) -> Resolved {
         Resolved::new(self.url())
     }
@@ -234,7 +226,6 @@ impl fmt::Display for ServicePort {
 }
 
 impl BackupObject {
-    #[doc(hidden)]
     pub fn resolved_destination(&self) -> Resolved {
         Resolved::look_up(self.endpoint().as_deref(), &self.destination)
     }

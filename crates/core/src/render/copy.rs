@@ -141,7 +141,6 @@ pub struct Destination {
 }
 
 /// What ties a script to the site for which it is made.
-#[doc(hidden)]
 #[derive(Debug, Clone, Default)]
 pub struct ScriptSite {
     /// The UID of the cluster object. If it is empty, the script cannot check its site.
@@ -231,7 +230,6 @@ impl CopyScript {
     }
 
     /// Returns the variables that stand for the settings from Secrets.
-    #[doc(hidden)]
     pub fn shell_variables(&self) -> BTreeSet<String> {
         let endpoints = self.endpoints();
         let mut variables = BTreeSet::new();
@@ -276,7 +274,6 @@ pub fn render_copy_script(copies: &CopyScript) -> anyhow::Result<String> {
 }
 
 /// Like [`render_copy_script`], for a script that stops unless it runs against `site`.
-#[doc(hidden)]
 pub fn render_copy_script_with(copies: &CopyScript, site: &ScriptSite) -> anyhow::Result<String> {
     let (secret_services, forwards): (Vec<_>, Vec<_>) = (copies.remotes.iter())
         .filter(|remote| !site.local_remotes.contains(&remote.name))

@@ -87,7 +87,6 @@ impl BlockForm {
 ///
 /// Returns the paths of the removed values that `live` does not already have. The user has to fill
 /// those in.
-#[doc(hidden)]
 pub fn omit_free_text(settings: &mut Value, live: &Value) -> Vec<String> {
     let shown = without_secrets(settings);
     let mut missing = Vec::new();
@@ -104,7 +103,6 @@ pub fn omit_free_text(settings: &mut Value, live: &Value) -> Vec<String> {
 }
 
 /// Returns whether the result of [`render_live_patch`] has a value from a Secret.
-#[doc(hidden)]
 pub fn has_secret_in_patch(live: &Value, settings: &Value) -> bool {
     let shown_patch = render_live_patch(&without_secrets(live), &without_secrets(settings));
     shown_patch != render_live_patch(live, settings)
@@ -118,7 +116,6 @@ fn without_secrets(object: &Value) -> Value {
 
 impl ClusterPlan {
     /// Hides the free text and the values from Secrets that a plan has taken from a live cluster.
-    #[doc(hidden)]
     pub fn hide_live_text(&mut self) {
         for change in &mut self.changes_on_merge {
             match change {

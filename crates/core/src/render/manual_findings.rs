@@ -25,7 +25,6 @@ pub fn refuse_inline_keys(plan: &ClusterPlan, form: &BlockForm, live: &Cluster) 
 
 /// Warns about the fields that the block leaves out. If it lacks the list of schedules, which would
 /// then stay on their storage, the warning has the edits.
-#[doc(hidden)]
 pub fn describe_omissions(plan: &ClusterPlan, mut paths: Vec<String>) -> Vec<Finding> {
     let edits: Vec<String> = plan
         .changes_on_merge

@@ -4,13 +4,10 @@
 //! [`proof`] then checks that the build of these files matches the plan. Nothing here uses Git, the
 //! network, the clock or the terminal.
 
-mod compat;
 pub mod copy;
-#[doc(hidden)]
 pub mod deletion;
 pub mod json_patch;
 pub mod manual;
-#[doc(hidden)]
 pub mod manual_findings;
 pub mod merge_patch;
 pub mod overlay;
@@ -19,7 +16,6 @@ pub mod proof;
 pub mod rbac;
 pub mod rebase;
 pub mod restore;
-#[doc(hidden)]
 pub mod restore_steps;
 pub mod setup;
 pub(crate) mod template;

@@ -46,7 +46,6 @@ pub struct SecretStore {
 }
 
 /// The choices of the script that do not follow from the manifests.
-#[doc(hidden)]
 #[derive(Default)]
 pub struct ScriptOptions {
     /// `None` keeps the lifetime of the previous run. With 0, the tokens do not expire.
@@ -62,7 +61,6 @@ pub struct ScriptOptions {
 }
 
 /// The settings with which the script gives the pods of a `CronJob` access to the forge.
-#[doc(hidden)]
 #[derive(Serialize)]
 pub struct PodAccess {
     /// The absolute path of the work tree.
@@ -73,7 +71,6 @@ pub struct PodAccess {
 }
 
 /// The manifests that the script deploys for the drills of one site.
-#[doc(hidden)]
 #[derive(Serialize)]
 pub struct DrillDeployment {
     pub namespace: String,
@@ -103,7 +100,6 @@ pub fn render_manifests(roles: &SiteRoles<'_>) -> anyhow::Result<String> {
 }
 
 /// Renders the namespace of a site's drills, and their account.
-#[doc(hidden)]
 pub fn render_drill_manifests(
     site: &DrillSite<'_>,
     account_namespace: &str,
@@ -128,7 +124,6 @@ pub fn render_script(
     )
 }
 
-#[doc(hidden)]
 pub fn render_script_with(
     store: &SecretStore,
     accounts: &[Account],
@@ -175,7 +170,6 @@ pub fn render_script_with(
 }
 
 /// The inputs of the script that deploys the `CronJob`s.
-#[doc(hidden)]
 pub struct CronJobScript<'a> {
     pub token_permissions: &'a str,
     /// Instructions that give the token's user access to the forge's registry.
@@ -190,7 +184,6 @@ pub struct CronJobScript<'a> {
     pub options: ScriptOptions,
 }
 
-#[doc(hidden)]
 pub fn render_cronjob_script(script: &CronJobScript<'_>) -> anyhow::Result<String> {
     let mut sites = Vec::new();
     for (context, folder, manifests) in &script.sites {

@@ -7,7 +7,6 @@
 use serde::Serialize;
 use serde_json::json;
 
-pub use super::compat::render_restores;
 use super::template;
 use crate::model::name::MAX_RESTORE_AND_CLUSTER_CHARS;
 use crate::model::object::{Object, PXC_GROUP, RESTORE_KIND};
@@ -51,9 +50,8 @@ pub fn restore_name(label: &str, scope: &str, backup: &str) -> String {
     format!("{}{suffix}", start.trim_end_matches(['-', '.']))
 }
 
-/// Like [`render_restores`], with `comments` in place of the steps for any controller.
-#[doc(hidden)]
-pub fn render_restores_with_comments(
+/// Renders a file in which only the first of `restores` is active. `comments` are the steps that go with it.
+pub fn render_restores(
     cluster: &str,
     namespace: &str,
     restores: &[RestoreManifest],
@@ -142,7 +140,7 @@ mod tests {
 
     #[test]
     fn a_restore_names_binlogs_only_where_they_are_known_to_reach_back() {
-        let file = render_restores_with_comments(
+        let file = render_restores(
             "cluster1",
             "pxc",
             &[
@@ -194,7 +192,7 @@ spec:
     fn the_rehearsed_restore_is_the_printed_one() {
         for binlogs in [None, Some("logs")] {
             let file =
-                render_restores("db", "shop", &[restore(binlogs.unwrap_or_default(), "")]).unwrap();
+                render_restores("db", "shop", &[restore(binlogs.unwrap_or_default(), "")], &[]).unwrap();
             let printed =
                 crate::model::yaml::parse_documents(str::from_utf8(&file).unwrap()).unwrap();
 
@@ -224,6 +222,6 @@ spec:
             description: "a\nb".to_owned(),
             ..restore("minio-b-binlogs", "")
         };
-        assert!(render_restores("cluster1", "pxc", &[manifest]).is_err());
+        assert!(render_restores("cluster1", "pxc", &[manifest], &[]).is_err());
     }
 }

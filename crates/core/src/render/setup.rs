@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::json;
 
-pub use super::compat::{render_config, render_cronjob, render_pipeline};
 use super::template::render;
 use super::yaml_edit::YamlFile;
 use crate::failure::{Failure, refused};
@@ -17,12 +16,10 @@ use crate::setup::{
 use crate::source_proof::Declaration;
 
 /// The file with the `CronJob`s of `advance` and `check`.
-#[doc(hidden)]
 pub const CRONJOB_FILE: &str = ".leeward/cronjob/base/cronjob.yaml";
 
 /// The `CronJob`s that share a Kustomize base. Drills have their own, because they also accompany a
 /// pipeline, and adding them must not change an existing file.
-#[doc(hidden)]
 #[derive(Clone, Copy)]
 pub enum CronJobSet {
     AdvanceAndCheck,
@@ -94,7 +91,6 @@ pub struct CronJob<'a> {
 }
 
 /// Like [`render_config`], with a buffer for each cluster whose id is in `buffers`.
-#[doc(hidden)]
 pub fn render_config_with_buffers(
     forge: Option<ForgeName>,
     reads_outside_files: bool,
@@ -119,7 +115,6 @@ pub fn render_config_with_buffers(
 }
 
 /// Adds entries to the text of `leeward.yaml`, and keeps its comments and layout.
-#[doc(hidden)]
 pub fn add_declarations(config: &[u8], declarations: &[Declaration]) -> Result<Vec<u8>, Failure> {
     let edit = || {
         let mut file = YamlFile::parse(config)?;
@@ -145,7 +140,6 @@ pub fn add_declarations(config: &[u8], declarations: &[Declaration]) -> Result<V
 }
 
 /// Like [`render_pipeline`], with a chosen schedule.
-#[doc(hidden)]
 pub fn render_scheduled_pipeline(
     pipeline: &Pipeline<'_>,
     schedule: AdvanceSchedule,
@@ -189,7 +183,6 @@ pub fn render_scheduled_pipeline(
 
 /// Like [`render_cronjob`], with a chosen schedule and the base URL of the forge.
 /// `has_pull_secret` makes the pods pull the image with the forge's token.
-#[doc(hidden)]
 pub fn render_scheduled_cronjob(
     cronjob: &CronJob<'_>,
     set: CronJobSet,
@@ -242,7 +235,6 @@ pub fn render_scheduled_cronjob(
 }
 
 /// Returns whether the text of a kustomization is that of the overlay for `context`.
-#[doc(hidden)]
 pub fn is_cronjob_overlay(kustomization: &str, context: &str) -> bool {
     let value = escape_variable(context);
     let mut values = kustomization

@@ -10,7 +10,7 @@ use similar::{DiffTag, TextDiff};
 use super::yaml_edit::YamlFile;
 use super::{json_patch, template, values_text};
 use crate::failure::{Failure, refused};
-use crate::kustomize::encoding;
+use leeward_kustomize::encoding;
 use crate::model::helm::{FileDocument, ValuesLocation};
 use crate::model::yaml;
 use crate::redact::{MIN_SECRET_LENGTH, secret_values};

@@ -82,7 +82,6 @@ impl FindingReport {
     }
 
     /// Returns whether the approver should read the finding, but has nothing to do about it.
-    #[doc(hidden)]
     pub fn is_intended_effect(&self) -> bool {
         INTENDED_EFFECTS.contains(&self.id.as_str()) && self.hint.is_none()
     }

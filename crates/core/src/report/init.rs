@@ -22,7 +22,6 @@ pub struct InitReport {
     pub forge: Option<ForgeName>,
     pub clusters: Vec<ContextChoice>,
     /// The files and folders that may deploy a cluster.
-    #[doc(hidden)]
     pub sources: Vec<SourceReport>,
     pub files: Vec<InitFile>,
     pub findings: Vec<FindingReport>,
@@ -32,7 +31,6 @@ pub struct InitReport {
     pub steps: Vec<SetupStep>,
 }
 
-#[doc(hidden)]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct SourceReport {
     pub path: String,
@@ -43,7 +41,6 @@ pub struct SourceReport {
 }
 
 /// Ordered by how much attention a source needs.
-#[doc(hidden)]
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum SourceState {

@@ -40,7 +40,6 @@ pub fn failure_json(
 }
 
 /// Like [`failure_json`], with the `report` of what could still be checked.
-#[doc(hidden)]
 pub fn failure_json_with_report<R: Serialize>(
     kind: FailureKind,
     error: &str,

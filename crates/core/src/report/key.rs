@@ -23,7 +23,6 @@ pub struct KeyReport {
     /// The storage, or the target.
     pub storage: String,
     /// Whether `storage` is a target, so that `next` starts a failover.
-    #[doc(hidden)]
     #[serde(skip)]
     pub is_target: bool,
     pub endpoint: String,
@@ -42,7 +41,6 @@ pub struct KeyReport {
     /// Risks that the test does not rule out, and side effects of disabling the old key.
     pub warnings: Vec<String>,
     /// The commit and the pull request of `--pr`.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub proposal: Option<ProposalReport>,
     #[serde(flatten, serialize_with = "next_step::serialize")]
@@ -139,7 +137,6 @@ impl KeyReport {
     }
 
     /// Describes whether the key works, and if not, which call fails in which folders.
-    #[doc(hidden)]
     pub fn describe_verdict(&self) -> String {
         let Self {
             storage,

@@ -10,7 +10,6 @@ mod clock;
 mod cluster_row;
 mod comment;
 mod diagnosis;
-#[doc(hidden)]
 pub mod drill;
 mod escape;
 mod finding;
@@ -59,7 +58,6 @@ pub use init::{
     SourceState,
 };
 pub use json::failure_json;
-#[doc(hidden)]
 pub use json::failure_json_with_report;
 pub use key::{KeyCall, KeyFolder, KeyOperation, KeyReport};
 pub use manual_steps::list_manual_steps;
@@ -74,7 +72,6 @@ pub use plan::{
 pub use preview::{PreviewReport, PreviewSummary};
 pub use pull::new_plan_comment;
 pub use pull::{FollowUp, PullRequestBody, hold_comment};
-#[doc(hidden)]
 pub use pull::{
     SavedEvidence, failed_destination_comment, obstacle_comment, recovery_comment, reminder_comment,
 };
@@ -89,7 +86,6 @@ pub use status::{
     PullRequestStatus, StatusReport,
 };
 pub use styled::{Style, StyledText};
-#[doc(hidden)]
 pub use user_steps::render_user_steps;
 pub use verdict::{
     CheckedBackup, ClusterVerdict, LaterCommand, NextAdvice, VerdictListReport, VerdictReport,

@@ -12,7 +12,6 @@ use crate::suggestion::{Hint, SuggestedCommand};
 
 impl IncidentStatus {
     /// Sets the next command, what it waits for, and the notes.
-    #[doc(hidden)]
     pub fn set_next(&mut self, progress: &IncidentProgress<'_>, invocation: &Invocation<'_>) {
         let describe = |note| describe_note(note, invocation);
         self.next = progress

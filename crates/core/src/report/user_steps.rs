@@ -9,7 +9,6 @@ use crate::suggestion::Hint;
 
 /// Returns the lines that end a report. If `follows_step` is set, the report has already named a
 /// step, so the first command is labelled "Then" instead of "Next".
-#[doc(hidden)]
 pub fn render_user_steps(steps: &[UserStep], mut follows_step: bool) -> StyledText {
     let mut writer = TextWriter::default();
     for step in steps {

@@ -102,7 +102,6 @@ pub fn namespace_access(clusters: &[&Cluster], config: &Config) -> Vec<Namespace
 }
 
 /// Returns whether a storage of the cluster may have a Secret whose name only the live cluster shows.
-#[doc(hidden)]
 pub fn has_unresolved_secret(cluster: &Cluster, config: &Config) -> bool {
     let mut storages = cluster.backup.storages.values();
     secret_names(cluster, config).any(has_variable)

@@ -16,7 +16,6 @@ mod sources;
 mod warnings;
 
 pub use access::MIN_TOKEN_DAYS;
-#[doc(hidden)]
 pub use access::has_unresolved_secret;
 pub use access::{Account, NamespaceAccess, account_namespace, namespace_access, to_label};
 pub use buffer::BufferDraft;
@@ -34,5 +33,4 @@ pub use resources::ResourceCatalog;
 pub use schedule::{AdvanceSchedule, Interval, Scheduler};
 pub use sources::{FoundSource, SourceKind, combine_provenances, declare_from_sites};
 pub use warnings::{warn_deployed_top_folder, warn_ignored_schedule, warn_unwatched_clusters};
-#[doc(hidden)]
 pub use warnings::{warn_internal_storages, warn_plain_folders};

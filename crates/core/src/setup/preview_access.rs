@@ -84,7 +84,6 @@ impl DeployedKinds {
 
     /// Adds the built `objects` of a root, each in the namespace to which the root's owners apply
     /// it. Also adds the Flux or Argo CD objects that a preview reads for those owners.
-    #[doc(hidden)]
     pub fn add_root(&mut self, root: &Root, objects: &[Object], catalog: &ResourceCatalog) {
         if root.owner.is_none() && !objects.is_empty() {
             self.add_unknown_controller(root);
@@ -110,7 +109,6 @@ impl DeployedKinds {
     }
 
     /// Adds a database cluster, which no build contains if Helm installs it.
-    #[doc(hidden)]
     pub fn add_cluster(&mut self, cluster: &Cluster) {
         if let Some(namespace) = &cluster.id.namespace {
             let name = &cluster.id.name;
@@ -127,7 +125,6 @@ impl DeployedKinds {
 
     /// Adds an `ApplicationSet` whose Applications Git does not fully show, if they may deploy this
     /// repository. A preview then reads those Applications from the API server.
-    #[doc(hidden)]
     pub fn add_unsettled_set(&mut self, set: &UnsettledSet) {
         let ObjectId { group, name, .. } = set.id();
         if set.may_have_root && parse_object_name("name", &name).is_ok() {
@@ -140,7 +137,6 @@ impl DeployedKinds {
     }
 
     /// Describes where the rights are wider than the repository, or may not suffice.
-    #[doc(hidden)]
     pub fn notes(&self) -> Vec<String> {
         let list = |names: &BTreeSet<String>| {
             let quoted: Vec<String> = names.iter().map(|name| format!("`{name}`")).collect();

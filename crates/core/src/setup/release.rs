@@ -24,7 +24,6 @@ pub struct PinnedArchive {
 }
 
 /// Whether a pipeline file installs a [`PinnedArchive`].
-#[doc(hidden)]
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum InstallStatus {
     /// The file installs it.
@@ -40,7 +39,6 @@ pub enum InstallStatus {
 impl PinnedArchive {
     /// Returns the status of a pipeline file. `existing` is its text, or `None` for a new file.
     /// `version` is that of the running program.
-    #[doc(hidden)]
     pub fn install_status(&self, existing: Option<&str>, version: &str) -> InstallStatus {
         let lacks = |part: &str| existing.is_some_and(|text| !text.contains(part));
 

@@ -114,7 +114,6 @@ impl Scheduler {
     }
 
     /// Returns the value of `runs-on` in new jobs, if the service has that field.
-    #[doc(hidden)]
     pub fn runner_label(self) -> Option<&'static str> {
         match self {
             Self::GitHubCloud | Self::Gitea => Some("ubuntu-latest"),

@@ -38,7 +38,6 @@ pub fn warn_unwatched_clusters(inventory: &Inventory) -> Vec<Finding> {
 }
 
 /// Names the storages and targets whose address is a Service, which only pods can resolve.
-#[doc(hidden)]
 pub fn warn_internal_storages(
     clusters: &[Cluster],
     config: &Config,
@@ -68,7 +67,6 @@ pub fn warn_internal_storages(
 }
 
 /// Names the roots that have no kustomization, because `advance` creates none.
-#[doc(hidden)]
 pub fn warn_plain_folders<'a>(roots: impl IntoIterator<Item = &'a RepoPath>) -> Option<Finding> {
     let folders: Vec<String> = roots.into_iter().map(|root| format!("`{root}`")).collect();
     let message = format!(

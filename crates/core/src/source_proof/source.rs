@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::discovery::{Inventory, Owner, Root};
-use crate::kustomize::files::Files;
+use leeward_kustomize::files::Files;
 use crate::model::cluster::Cluster;
 use crate::model::config::Config;
 use crate::model::finding::{Finding, ids};

@@ -47,7 +47,6 @@ impl ArgumentValue {
     }
 
     /// Returns the value as one word for a shell.
-    #[doc(hidden)]
     pub fn to_shell_word(&self) -> String {
         match self.kind {
             ValueKind::Template => variables::to_shell_word(&self.text),
@@ -145,7 +144,6 @@ impl Arguments {
     }
 
     /// Returns `--repo` and `--base`, unless they have their default values.
-    #[doc(hidden)]
     pub fn repository(path: &Path, base: Option<&str>) -> Self {
         Self::new()
             .optional_flag(Flag::REPO, (path != Path::new(".")).then(|| path.display()))
@@ -179,7 +177,6 @@ impl Arguments {
     }
 
     /// Adds a flag that [`SuggestedCommand::replace_flags`](super::SuggestedCommand::replace_flags) removes.
-    #[doc(hidden)]
     pub fn omit(mut self, name: &str) -> Self {
         self.0.push(Argument::Omission(name.to_owned()));
         self
@@ -248,7 +245,6 @@ impl Arguments {
     }
 
     /// Returns the first value of a flag.
-    #[doc(hidden)]
     pub fn value_of(&self, name: &str) -> Option<&str> {
         let mut flags = self.0.iter().filter(|flag| flag.flag_name() == Some(name));
         Some(&flags.find_map(Argument::value)?.text)

@@ -74,7 +74,7 @@ impl Subcommand {
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Program {
     Leeward(Subcommand),
-    /// `leeward drill`. [`Subcommand`] is released, so it cannot gain a variant.
+    /// `leeward drill`.
     Drill,
     Git {
         subcommand: &'static str,
@@ -111,7 +111,6 @@ impl SuggestedCommand {
         Self::new(Program::Leeward(subcommand))
     }
 
-    #[doc(hidden)]
     pub fn drill() -> Self {
         Self::new(Program::Drill)
     }
@@ -160,7 +159,6 @@ impl SuggestedCommand {
     }
 
     /// Appends `flags`, and removes the earlier ones with the same names.
-    #[doc(hidden)]
     pub fn replace_flags(self, flags: &Arguments) -> Self {
         let names: Vec<&str> = flags.flag_names().collect();
         self.without(&names).append(flags)
@@ -251,7 +249,6 @@ impl SuggestedCommand {
     }
 
     /// Returns `None` for a command of another program.
-    #[doc(hidden)]
     pub fn subcommand(&self) -> Option<Subcommand> {
         match self.program {
             Program::Leeward(subcommand) => Some(subcommand),
@@ -260,14 +257,12 @@ impl SuggestedCommand {
     }
 
     /// Returns another subcommand of leeward with the same arguments.
-    #[doc(hidden)]
     pub fn with_subcommand(mut self, subcommand: Subcommand) -> Self {
         self.program = Program::Leeward(subcommand);
         self
     }
 
     /// Returns whether the command cannot work without the user's repository.
-    #[doc(hidden)]
     pub fn requires_repository(&self) -> bool {
         use Subcommand::{
             Advance, Check, Init, Key, Plan, Preview, Propose, Rbac, Status, Verify, Withdraw,

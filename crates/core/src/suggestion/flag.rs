@@ -89,10 +89,8 @@ flags! {
     CREDENTIALS_SECRET = "--credentials-secret",
     CRONJOB = "--cronjob",
     DEEP = "--deep",
-    #[doc(hidden)]
     DELETE_SCRIPT = "--delete-script",
     DIAGNOSIS = "--diagnosis",
-    #[doc(hidden)]
     DIRECT = "--direct",
     DOTENV = "--dotenv",
     DRY_RUN = "--dry-run",
@@ -121,14 +119,12 @@ flags! {
     OUT = "--out",
     PATH_STYLE = "--path-style",
     PR = "--pr",
-    #[doc(hidden)]
     PREFIX = "--prefix",
     PROBE = "--probe",
     PULL_REQUEST = "--pull-request",
     PUSH = "--push",
     PUSH_TO = "--push-to",
     READ_SECRETS = "--read-secrets",
-    #[doc(hidden)]
     REASON = "--reason",
     RECONCILE = "--reconcile",
     REGION = "--region",
@@ -148,7 +144,6 @@ flags! {
     SKIP_BUCKET_CHECK = "--skip-bucket-check",
     STAGE = "--stage",
     STORAGE = "--storage",
-    #[doc(hidden)]
     STORAGE_CLASS = "--storage-class",
     TEST_BACKUP = "--test-backup",
     TEST_STORAGE = "--test-storage",

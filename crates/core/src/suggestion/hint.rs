@@ -34,7 +34,6 @@ impl Hint {
     }
 
     /// Suggests leaving out a flag.
-    #[doc(hidden)]
     pub fn omit(name: &str) -> Self {
         Self::Flags(Arguments::new().omit(name))
     }

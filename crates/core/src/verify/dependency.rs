@@ -16,13 +16,11 @@ use crate::model::object::Object;
 const MAX_DEPENDENCY_WAIT: SignedDuration = SignedDuration::from_mins(10);
 
 /// Returns whether Flux applies an object only while others are ready.
-#[doc(hidden)]
 pub fn has_dependencies(object: &Value) -> bool {
     object.pointer("/spec/dependsOn/0").is_some()
 }
 
 /// Warns if a live object has waited too long for a dependency.
-#[doc(hidden)]
 pub fn warn_blocking_dependency(object: &Value, now: Timestamp) -> Option<Finding> {
     let ready = condition(object, "Ready").filter(|ready| ready.reason == "DependencyNotReady")?;
     let since = ready.since?;
@@ -44,7 +42,6 @@ pub fn warn_blocking_dependency(object: &Value, now: Timestamp) -> Option<Findin
 }
 
 /// Fails a check that waits for Flux, if a dependency blocks one of the live `objects`.
-#[doc(hidden)]
 pub fn check_dependencies<'a>(
     applied: Check,
     mut objects: impl Iterator<Item = &'a Value>,

@@ -58,7 +58,6 @@ pub use collector::{
 };
 pub use collector_settings::check_collector_settings;
 pub use controller_lookup::{find_controller, flux_source_ids, is_controller_object};
-#[doc(hidden)]
 pub use dependency::{check_dependencies, has_dependencies, warn_blocking_dependency};
 pub use desired_cluster::DesiredCluster;
 pub use expected_change::ExpectedChange;

@@ -35,7 +35,6 @@ pub(super) fn remote_controller<'a>(
 }
 
 /// The state of a change whose controller cannot be asked.
-#[doc(hidden)]
 pub struct RemoteRollout {
     pub applied: Check,
     pub applied_at: Option<Timestamp>,

@@ -36,7 +36,6 @@ pub enum SecretState {
     /// The Secret was read in full, and these required keys are missing or empty.
     MissingKeys(Vec<String>),
     /// The Secret was read in full, and does not have the access key of the rotation.
-    #[doc(hidden)]
     AwaitsNewKey,
 }
 

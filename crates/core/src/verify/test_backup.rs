@@ -226,7 +226,6 @@ impl TestBackup<'_> {
     }
 
     /// Like [`Self::manifest`], with a deadline that suits the cluster's `earlier` Backups.
-    #[doc(hidden)]
     pub fn manifest_after(&self, name: &str, earlier: &[BackupObject]) -> (ObjectId, Value) {
         let mut spec = json!({"pxcCluster": self.criteria.cluster, "storageName": self.storage});
         let deadlines = [

@@ -51,7 +51,6 @@ impl Setup<'_> {
 impl Cluster {
     /// Returns the server's settings and the versions as far as Git shows them. The defaults of an
     /// unknown chart are left out.
-    #[doc(hidden)]
     pub fn declared_versions(
         &self,
         operator: Option<Version>,

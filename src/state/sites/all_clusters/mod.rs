@@ -11,18 +11,18 @@ use std::sync::Arc;
 
 use super::ConnectedCluster;
 use super::cluster_lookup::{NamespacedName, cluster_hint};
-use crate::errors::to_external_failure;
-use crate::failure::refused;
-use crate::fleet::Fleet;
-use crate::kubernetes::KubeOptions;
-use crate::model::cluster::{Cluster, ClusterId};
-use crate::model::config::Config;
-use crate::model::placement::Placement;
-use crate::report::ClusterRow;
+use leeward_adapters::errors::to_external_failure;
+use leeward_core::failure::refused;
+use leeward_core::fleet::Fleet;
+use leeward_adapters::kubernetes::KubeOptions;
+use leeward_core::model::cluster::{Cluster, ClusterId};
+use leeward_core::model::config::Config;
+use leeward_core::model::placement::Placement;
+use leeward_core::report::ClusterRow;
 use crate::state::Sites;
 use crate::state::deployment::SurveyedFleet;
 use crate::state::unread::{UnreadReason, UnreadSource, live_cluster_keys};
-use crate::threads::parallel;
+use leeward_adapters::threads::parallel;
 use site::{FoundCluster, GitIndex, Site};
 
 pub(crate) use unmanaged::{ListedCluster, SiteListing, UnlistedSite};

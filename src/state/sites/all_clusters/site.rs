@@ -4,14 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::Context as _;
 
-use crate::errors::{to_external_failure, with_hint};
-use crate::failure::{Failure, external, hint_of, refused};
-use crate::fleet::{Fleet, IdentityMismatch, context_hint};
-use crate::kubernetes::{KubeClient, KubeOptions};
-use crate::model::cluster::ClusterId;
-use crate::model::live::ErrorReason;
-use crate::model::observed::ClusterState;
-use crate::report::ClusterRow;
+use leeward_adapters::errors::{to_external_failure, with_hint};
+use leeward_core::failure::{Failure, external, hint_of, refused};
+use leeward_core::fleet::{Fleet, IdentityMismatch, context_hint};
+use leeward_adapters::kubernetes::{KubeClient, KubeOptions};
+use leeward_core::model::cluster::ClusterId;
+use leeward_core::model::live::ErrorReason;
+use leeward_core::model::observed::ClusterState;
+use leeward_core::report::ClusterRow;
 use crate::state::sites::cluster_lookup;
 use crate::state::unread::{UnreadReason, UnreadSource, live_cluster_keys};
 use crate::state::{Sites, sites};

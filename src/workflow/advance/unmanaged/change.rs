@@ -3,19 +3,19 @@
 
 use std::collections::BTreeMap;
 
-use crate::advance::controller::{Diagnosed, NewIncident, Targets};
-use crate::advance::{Progress, Reason, buffer_flags};
-use crate::errors::to_failure;
-use crate::failure::refused;
-use crate::model::backup::Storage;
-use crate::model::everest::everest_advice;
-use crate::model::finding::{Finding, Level, ids};
-use crate::plan::selection::TargetRanking;
-use crate::readiness::{
+use leeward_core::advance::controller::{Diagnosed, NewIncident, Targets};
+use leeward_core::advance::{Progress, Reason, buffer_flags};
+use leeward_adapters::errors::to_failure;
+use leeward_core::failure::refused;
+use leeward_core::model::backup::Storage;
+use leeward_core::model::everest::everest_advice;
+use leeward_core::model::finding::{Finding, Level, ids};
+use leeward_core::plan::selection::TargetRanking;
+use leeward_core::readiness::{
     OutageRehearsal, RehearsalError, TargetObstacle, check_target_choice, choose_target,
 };
-use crate::report::{DiagnosisReport, FindingReport, ManualChange};
-use crate::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand};
+use leeward_core::report::{DiagnosisReport, FindingReport, ManualChange};
+use leeward_core::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand};
 use crate::workflow::advance::observer::Observer;
 use crate::workflow::advance::proposal_spec::{ProposalSpec, RescueSpec};
 use crate::workflow::advance::run_log::RunLog;

@@ -1,8 +1,8 @@
 //! Lists the clusters to watch, and warns about the sites and sources that stay unwatched.
 
-use crate::errors::to_failure;
-use crate::model::finding::{Finding, ids};
-use crate::report::FindingReport;
+use leeward_adapters::errors::to_failure;
+use leeward_core::model::finding::{Finding, ids};
+use leeward_core::report::FindingReport;
 use crate::state::sites::SiteListing;
 use crate::workflow::advance::proposal_spec::ProposalSpec;
 use crate::workflow::advance::run_log::RunLog;

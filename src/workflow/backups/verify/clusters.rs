@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 use anyhow::Context as _;
 
 use super::LiveSource;
-use crate::errors::to_external_failure;
-use crate::failure::refused;
-use crate::fleet::Fleet;
-use crate::kubernetes::KubeOptions;
-use crate::model::cluster::ClusterId;
+use leeward_adapters::errors::to_external_failure;
+use leeward_core::failure::refused;
+use leeward_core::fleet::Fleet;
+use leeward_adapters::kubernetes::KubeOptions;
+use leeward_core::model::cluster::ClusterId;
 use crate::state::Declared;
 use crate::state::deployment::SurveyedFleet;
 use crate::state::sites::cluster_lookup::{self, NamespacedName};
@@ -18,8 +18,8 @@ use crate::state::sites::{
 };
 use crate::state::unread::UnreadSource;
 use crate::state::{Sites, Workspace};
-use crate::suggestion::{Flag, Subcommand, SuggestedCommand, placeholder};
-use crate::threads::parallel;
+use leeward_core::suggestion::{Flag, Subcommand, SuggestedCommand, placeholder};
+use leeward_adapters::threads::parallel;
 
 /// A cluster to verify.
 pub(super) struct SelectedCluster {

@@ -4,24 +4,24 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::clusters::{self, SelectedCluster, Selection};
 use super::{LiveSource, VerificationOutcome, VerificationRequest};
-use crate::errors::to_external_failure;
-use crate::failure::{Failure, refused};
-use crate::integrity::{Restorability, Unchecked};
-use crate::kubernetes::{KubeClient, ReadDetail, ReadRequest};
-use crate::model::backup::{BackupSpec, Storage};
-use crate::model::live::{ErrorReason, ReadResult};
-use crate::model::object::{BACKUP_KIND, ObjectId, PXC_GROUP};
-use crate::model::observed::{BackupObject, BackupState};
-use crate::next_step::full_backup_command;
-use crate::redact::Resolved;
-use crate::report::{
+use leeward_adapters::errors::to_external_failure;
+use leeward_core::failure::{Failure, refused};
+use leeward_core::integrity::{Restorability, Unchecked};
+use leeward_adapters::kubernetes::{KubeClient, ReadDetail, ReadRequest};
+use leeward_core::model::backup::{BackupSpec, Storage};
+use leeward_core::model::live::{ErrorReason, ReadResult};
+use leeward_core::model::object::{BACKUP_KIND, ObjectId, PXC_GROUP};
+use leeward_core::model::observed::{BackupObject, BackupState};
+use leeward_core::next_step::full_backup_command;
+use leeward_core::redact::Resolved;
+use leeward_core::report::{
     BackupVerificationReport, CheckedCluster, ClusterVerification, SkippedBackup, VerifiedBackup,
 };
 use crate::state::files;
 use crate::state::sites::LiveCluster;
 use crate::state::unread::UnreadSource;
 use crate::state::{Sites, Workspace};
-use crate::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
+use leeward_core::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
 use crate::workflow::backups::check_storage_names;
 use crate::workflow::shared::integrity::{BackupChecker, StorageKeys, uses_role};
 

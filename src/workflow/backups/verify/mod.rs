@@ -10,9 +10,9 @@ mod restores;
 mod search;
 mod url;
 
-use crate::integrity::IntegrityVerdict;
+use leeward_core::integrity::IntegrityVerdict;
 use crate::state::Workspace;
-use crate::suggestion::Flag;
+use leeward_core::suggestion::Flag;
 
 pub(crate) use live::{suggest_full_backup, verify_connected};
 pub(crate) use outcome::VerificationOutcome;

@@ -1,6 +1,6 @@
 //! The result of a verification, which is the same for live clusters and for a URL.
 
-use crate::report::BackupVerificationReport;
+use leeward_core::report::BackupVerificationReport;
 
 pub(crate) struct VerificationOutcome {
     pub(crate) report: BackupVerificationReport,

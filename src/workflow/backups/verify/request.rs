@@ -4,9 +4,9 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use super::restores::RestoreRequest;
-use crate::kubernetes::KubeOptions;
-use crate::model::port_forward::SiteAccess;
-use crate::suggestion::{Arguments, Subcommand, SuggestedCommand};
+use leeward_adapters::kubernetes::KubeOptions;
+use leeward_core::model::port_forward::SiteAccess;
+use leeward_core::suggestion::{Arguments, Subcommand, SuggestedCommand};
 use crate::workflow::shared::integrity::CheckOptions;
 
 pub(crate) struct VerificationRequest {

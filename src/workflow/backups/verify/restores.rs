@@ -7,19 +7,19 @@ use std::path::PathBuf;
 
 use serde_json::{Value, json};
 
-use crate::failure::{Failure, external, refused};
-use crate::integrity::ReplayObstacle;
-use crate::model::backup::Storage;
-use crate::model::live::ErrorReason;
-use crate::model::name::{parse_dns_label, parse_object_name};
-use crate::render::copy::{
+use leeward_core::failure::{Failure, external, refused};
+use leeward_core::integrity::ReplayObstacle;
+use leeward_core::model::backup::Storage;
+use leeward_core::model::live::ErrorReason;
+use leeward_core::model::name::{parse_dns_label, parse_object_name};
+use leeward_core::render::copy::{
     CopyRestore, RestoreOptions, RestoreSource, STORED_MANIFEST_SUFFIX, StoredSettings, fill_in,
     render_copy_restore, render_gap_condition, render_pitr_section,
 };
-use crate::render::restore::comment_out_later_documents;
-use crate::report::{BackupVerificationReport, VerifiedBackup};
-use crate::s3::{AddressingStyle, Bucket, S3Location, TlsTrust};
-use crate::suggestion::{Flag, Hint, placeholder};
+use leeward_core::render::restore::comment_out_later_documents;
+use leeward_core::report::{BackupVerificationReport, VerifiedBackup};
+use leeward_adapters::s3::{AddressingStyle, Bucket, S3Location, TlsTrust};
+use leeward_core::suggestion::{Flag, Hint, placeholder};
 use crate::workflow::shared::output_files::{self, OutputKind};
 
 const MAX_STORED_MANIFEST_BYTES: usize = 1 << 20;

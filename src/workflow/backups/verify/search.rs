@@ -4,9 +4,9 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
-use crate::integrity::{FolderContents, UploadTimes, binlog_key_prefix, enclosing_backup};
-use crate::model::live::{ErrorReason, RequestError};
-use crate::s3::Bucket;
+use leeward_core::integrity::{FolderContents, UploadTimes, binlog_key_prefix, enclosing_backup};
+use leeward_core::model::live::{ErrorReason, RequestError};
+use leeward_adapters::s3::Bucket;
 
 /// Limits the search in a bucket that has mostly other data.
 const MAX_FOLDERS: usize = 2000;

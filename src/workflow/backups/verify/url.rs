@@ -9,19 +9,19 @@ use super::request::UrlSource;
 use super::restores::RestoreWriter;
 use super::search::{SearchResult, search};
 use super::{VerificationOutcome, VerificationRequest};
-use crate::failure::{Failure, external, refused};
-use crate::integrity::{
+use leeward_core::failure::{Failure, external, refused};
+use leeward_core::integrity::{
     Binlog, DeletedObjects, FoundBackup, FoundCluster, RestoreVersions, Unchecked, UploadTimes,
     backup_start_time, cluster_in_name, pair_with_binlogs,
 };
-use crate::kubernetes::PortForwards;
-use crate::model::live::{ErrorReason, RequestError};
-use crate::report::{
+use leeward_adapters::kubernetes::PortForwards;
+use leeward_core::model::live::{ErrorReason, RequestError};
+use leeward_core::report::{
     BackupVerificationReport, CheckedCluster, ClusterVerification, VerifiedBackup,
 };
-use crate::s3::{Bucket, S3Credentials, S3Location, TlsTrust, cloud_credentials};
+use leeward_adapters::s3::{Bucket, S3Credentials, S3Location, TlsTrust, cloud_credentials};
 use crate::state::files;
-use crate::suggestion::{Flag, Hint, placeholder};
+use leeward_core::suggestion::{Flag, Hint, placeholder};
 use crate::workflow::shared::integrity::{
     BinlogFolder, CheckOptions, InspectedBackup, read_binlogs_for,
 };

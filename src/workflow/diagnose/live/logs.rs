@@ -7,9 +7,9 @@ use std::collections::BTreeMap;
 
 use super::super::bundle::BundleWriter;
 use super::super::log_sink::LogSink;
-use crate::diagnose::{ContainerLogId, FailedRead, Log, Observed, OperatorLogFilter, PodRole};
-use crate::kubernetes::{ContainerInstance, KubeClient, LogRequest};
-use crate::model::live::{ErrorReason, RequestError};
+use leeward_core::diagnose::{ContainerLogId, FailedRead, Log, Observed, OperatorLogFilter, PodRole};
+use leeward_adapters::kubernetes::{ContainerInstance, KubeClient, LogRequest};
+use leeward_core::model::live::{ErrorReason, RequestError};
 
 /// Only this many of the newest logs are read.
 const MAX_LOGS: usize = 60;

@@ -13,7 +13,7 @@ use jiff::Timestamp;
 use super::bundle::BundleWriter;
 use super::stored_backups::ClusterAccess;
 use super::{DiagnosisOptions, DiagnosisSubject};
-use crate::diagnose::{ClusterSnapshot, Log, Observed};
+use leeward_core::diagnose::{ClusterSnapshot, Log, Observed};
 use crate::state::sites::ConnectedCluster;
 use crate::workflow::shared::integrity::StorageSecrets;
 

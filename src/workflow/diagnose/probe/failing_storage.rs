@@ -2,9 +2,9 @@
 
 use std::cmp::Reverse;
 
-use crate::diagnose::{Log, Side, diagnose_probe, error_lines};
-use crate::model::backup::{BackupSpec, Storage};
-use crate::model::probe::ProbeLog;
+use leeward_core::diagnose::{Log, Side, diagnose_probe, error_lines};
+use leeward_core::model::backup::{BackupSpec, Storage};
+use leeward_core::model::probe::ProbeLog;
 
 /// Returns the storage whose endpoint the error lines mention. If several match, the bucket has to
 /// single one out.

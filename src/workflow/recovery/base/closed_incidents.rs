@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use super::PlanContext;
-use crate::model::cluster::ClusterId;
-use crate::model::finding::{Finding, ids};
-use crate::model::incident::Incident;
+use leeward_core::model::cluster::ClusterId;
+use leeward_core::model::finding::{Finding, ids};
+use leeward_core::model::incident::Incident;
 use crate::state::incidents::read_closed_incidents;
 
 /// The incidents by the root of their cluster, or the reason why the history is unreadable.

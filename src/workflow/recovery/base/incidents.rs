@@ -8,13 +8,13 @@ use std::collections::BTreeSet;
 use anyhow::Context as _;
 
 use super::PlanContext;
-use crate::discovery::{IncidentFile, Root};
-use crate::failure::{Failure, refused};
-use crate::lifecycle::{BufferLinks, has_resume_stage};
-use crate::model::cluster::Cluster;
-use crate::model::finding::{Finding, ids};
-use crate::model::incident::{FoundIncident, Incident, Stage};
-use crate::model::path::RepoPath;
+use leeward_core::discovery::{IncidentFile, Root};
+use leeward_core::failure::{Failure, refused};
+use leeward_core::lifecycle::{BufferLinks, has_resume_stage};
+use leeward_core::model::cluster::Cluster;
+use leeward_core::model::finding::{Finding, ids};
+use leeward_core::model::incident::{FoundIncident, Incident, Stage};
+use leeward_core::model::path::RepoPath;
 use crate::state::incidents::{describe_misplaced, is_overlay_folder};
 
 /// Returns the incidents in leeward's folders, and findings about files that only look like

@@ -6,13 +6,13 @@
 
 use std::collections::BTreeMap;
 
-use crate::builder::{BuildOutput, BuiltObject};
-use crate::discovery::{Installation, Root};
-use crate::model::backup::BackupSpec;
-use crate::model::cluster::Cluster;
-use crate::model::object::Object;
-use crate::model::yaml;
-use crate::plan::ClusterInstance;
+use leeward_adapters::builder::{BuildOutput, BuiltObject};
+use leeward_core::discovery::{Installation, Root};
+use leeward_core::model::backup::BackupSpec;
+use leeward_core::model::cluster::Cluster;
+use leeward_core::model::object::Object;
+use leeward_core::model::yaml;
+use leeward_core::plan::ClusterInstance;
 
 /// Returns the distinct instances of a cluster in `built`, if it runs or may run more than once.
 /// Otherwise the list is empty.

@@ -5,12 +5,12 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::{BuiltRoot, PlanContext};
-use crate::discovery::Root;
-use crate::model::cluster::Cluster;
-use crate::model::incident::FoundIncident;
-use crate::model::path::RepoPath;
-use crate::model::placement::assign_sites;
-use crate::plan::LiveRecords;
+use leeward_core::discovery::Root;
+use leeward_core::model::cluster::Cluster;
+use leeward_core::model::incident::FoundIncident;
+use leeward_core::model::path::RepoPath;
+use leeward_core::model::placement::assign_sites;
+use leeward_core::plan::LiveRecords;
 use crate::state::incidents::IncidentBranches;
 
 impl PlanContext<'_> {

@@ -28,30 +28,30 @@ use anyhow::Context as _;
 use super::overlay::removal::OverlayHost;
 use super::request::RecoveryRequest;
 use super::selection::requested_incident::RequestedIncident;
-use crate::builder::{BuildOutput, Builder};
-use crate::discovery::{self, Inventory, Root};
-use crate::failure::{Failure, refused};
-use crate::git::{Base, Repository};
-use crate::kustomize::files::{Entry, Files};
-use crate::model::cluster::{Cluster, ClusterId};
-use crate::model::config::Config;
-use crate::model::finding::Finding;
-use crate::model::incident::FoundIncident;
-use crate::model::path::RepoPath;
+use leeward_adapters::builder::{BuildOutput, Builder};
+use leeward_core::discovery::{self, Inventory, Root};
+use leeward_core::failure::{Failure, refused};
+use leeward_adapters::git::{Base, Repository};
+use leeward_kustomize::files::{Entry, Files};
+use leeward_core::model::cluster::{Cluster, ClusterId};
+use leeward_core::model::config::Config;
+use leeward_core::model::finding::Finding;
+use leeward_core::model::incident::FoundIncident;
+use leeward_core::model::path::RepoPath;
 use crate::state::changes::FileChanges;
 use crate::state::deployment::{BrokenRoot, ReaderIndex};
 use crate::state::incidents::IncidentBranches;
 use crate::state::sites::Observations;
 use crate::state::unread::UnreadSource;
 use crate::state::{Deployment, ProbeCache, Workspace};
-use crate::suggestion::{Flag, Hint};
+use leeward_core::suggestion::{Flag, Hint};
 
 pub(super) use load::named_roots;
 
 /// A root and its build output.
 pub(crate) struct BuiltRoot {
-    pub root: Root,
-    pub built: Arc<BuildOutput>,
+    pub(crate) root: Root,
+    pub(crate) built: Arc<BuildOutput>,
     /// The positions of its clusters in [`PlanContext::clusters`].
     cluster_range: Range<usize>,
     /// Why this plain folder cannot get a kustomization. `built` then covers only the files with
@@ -61,56 +61,56 @@ pub(crate) struct BuiltRoot {
 
 /// The part of the base that one request selects, as its plan sees it.
 pub(crate) struct PlanContext<'a> {
-    pub request: &'a RecoveryRequest,
-    pub builder: &'a Builder,
-    pub deployment: &'a Arc<Deployment>,
-    pub workspace: &'a Workspace,
-    pub probes: Arc<ProbeCache>,
-    pub repository: &'a Repository,
-    pub base: &'a Base,
+    pub(crate) request: &'a RecoveryRequest,
+    pub(crate) builder: &'a Builder,
+    pub(crate) deployment: &'a Arc<Deployment>,
+    pub(crate) workspace: &'a Workspace,
+    pub(crate) probes: Arc<ProbeCache>,
+    pub(crate) repository: &'a Repository,
+    pub(crate) base: &'a Base,
     /// The files of the base.
-    pub files: &'a dyn Files,
+    pub(crate) files: &'a dyn Files,
     /// Every path of the base.
-    pub paths: &'a [(String, Entry)],
+    pub(crate) paths: &'a [(String, Entry)],
     /// Which kustomizations read each file.
-    pub readers: &'a ReaderIndex,
+    pub(crate) readers: &'a ReaderIndex,
     /// `leeward.yaml`.
-    pub config: Config,
+    pub(crate) config: Config,
     /// The roots that were built.
-    pub roots: BTreeMap<RepoPath, BuiltRoot>,
+    pub(crate) roots: BTreeMap<RepoPath, BuiltRoot>,
     /// All clusters, grouped by root.
-    pub clusters: Vec<Cluster>,
+    pub(crate) clusters: Vec<Cluster>,
     /// The live state of the clusters that were read from their sites, to find out which storage
     /// servers their endpoints lead to.
-    pub observations: Arc<Observations>,
+    pub(crate) observations: Arc<Observations>,
     /// The number of clusters with each `namespace/name`.
     short_name_counts: HashMap<String, usize>,
     /// False if only the roots named by `--cluster ROOT:NAME` were read.
-    pub has_all_roots: bool,
+    pub(crate) has_all_roots: bool,
     /// The incidents in the base, sorted by folder.
-    pub incidents: Vec<FoundIncident>,
+    pub(crate) incidents: Vec<FoundIncident>,
     /// The incidents that have ended. They are read from the Git history on first use.
     closed_incidents: OnceCell<closed_incidents::ClosedIncidents>,
     /// The proposals on leeward's branches.
-    pub branches: IncidentBranches,
+    pub(crate) branches: IncidentBranches,
     /// The incident that the request names.
-    pub requested: RequestedIncident,
+    pub(crate) requested: RequestedIncident,
     /// The name of the target (the new destination of backups), as requested or inferred.
-    pub target: Option<String>,
+    pub(crate) target: Option<String>,
     /// The findings of discovery.
-    pub findings: Vec<Finding>,
+    pub(crate) findings: Vec<Finding>,
     /// Every root that a Flux or Argo CD object deploys or that has a cluster, sorted by path.
-    pub deployed_roots: &'a [Root],
+    pub(crate) deployed_roots: &'a [Root],
     /// The Flux and Argo CD objects that deploy each root, and the clusters outside all roots.
-    pub inventory: Cow<'a, Inventory>,
+    pub(crate) inventory: Cow<'a, Inventory>,
     /// A warning for each root that uses a Flux variable without a value.
-    pub unset_variable_warnings: Vec<(RepoPath, Finding)>,
+    pub(crate) unset_variable_warnings: Vec<(RepoPath, Finding)>,
     /// The roots that are skipped because they cannot be read.
-    pub broken_roots: Vec<BrokenRoot>,
+    pub(crate) broken_roots: Vec<BrokenRoot>,
     /// Everything in the base whose clusters were not read.
-    pub unread: Vec<UnreadSource>,
+    pub(crate) unread: Vec<UnreadSource>,
     /// The generated kustomizations for folders of plain manifests.
-    pub created_kustomizations: FileChanges,
+    pub(crate) created_kustomizations: FileChanges,
 }
 
 impl PlanContext<'_> {

@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 
 use super::PlanContext;
-use crate::fleet::Fleet;
-use crate::kubernetes::KubeOptions;
-use crate::model::cluster::ClusterId;
-use crate::redact::secret_filter;
+use leeward_core::fleet::Fleet;
+use leeward_adapters::kubernetes::KubeOptions;
+use leeward_core::model::cluster::ClusterId;
+use leeward_core::redact::secret_filter;
 use crate::state::sites::Observations;
 
 impl PlanContext<'_> {

@@ -3,14 +3,14 @@
 use std::collections::BTreeSet;
 
 use super::PlanContext;
-use crate::builder::Extent;
-use crate::failure::{FailureKind, kind_of};
-use crate::model::cluster::ClusterId;
-use crate::model::incident::{FoundIncident, Stage};
-use crate::model::name::IncidentId;
-use crate::model::path::RepoPath;
-use crate::render::json_patch;
-use crate::render::overlay::OVERLAY_FILES;
+use leeward_adapters::builder::Extent;
+use leeward_core::failure::{FailureKind, kind_of};
+use leeward_core::model::cluster::ClusterId;
+use leeward_core::model::incident::{FoundIncident, Stage};
+use leeward_core::model::name::IncidentId;
+use leeward_core::model::path::RepoPath;
+use leeward_core::render::json_patch;
+use leeward_core::render::overlay::OVERLAY_FILES;
 use crate::state::changes::with_changes;
 use crate::workflow::recovery::overlay::removal::remove_overlays;
 

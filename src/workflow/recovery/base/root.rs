@@ -2,33 +2,33 @@
 
 use std::sync::Arc;
 
-use crate::builder::{BuildOutput, Builder, Extent};
-use crate::discovery::Root;
-use crate::failure::{Failure, hint_of, refused};
-use crate::kustomize::files::Files;
-use crate::model::cluster::Cluster;
-use crate::model::finding::{Finding, ids};
-use crate::model::path::RepoPath;
-use crate::redact;
+use leeward_adapters::builder::{BuildOutput, Builder, Extent};
+use leeward_core::discovery::Root;
+use leeward_core::failure::{Failure, hint_of, refused};
+use leeward_kustomize::files::Files;
+use leeward_core::model::cluster::Cluster;
+use leeward_core::model::finding::{Finding, ids};
+use leeward_core::model::path::RepoPath;
+use leeward_core::redact;
 use crate::state::Deployment;
 use crate::state::changes::FileChanges;
 use crate::state::deployment::{apply_flux_changes, build_manifests, read_clusters};
-use crate::suggestion::{Flag, Hint};
+use leeward_core::suggestion::{Flag, Hint};
 use crate::workflow::recovery::plain_folder::{
     Conversion, check_nested_incidents, convert_root, is_refusal,
 };
 
 /// A root with its build output and its clusters.
 pub(crate) struct LoadedRoot {
-    pub root: Root,
-    pub built: Arc<BuildOutput>,
-    pub clusters: Vec<Cluster>,
+    pub(crate) root: Root,
+    pub(crate) built: Arc<BuildOutput>,
+    pub(crate) clusters: Vec<Cluster>,
     /// The generated kustomization, if the root is a folder of plain manifests.
-    pub created_kustomization: FileChanges,
+    pub(crate) created_kustomization: FileChanges,
     /// The reason why no kustomization can be generated for such a folder.
-    pub conversion_refusal: Option<Failure>,
+    pub(crate) conversion_refusal: Option<Failure>,
     /// The root's path and a warning, if a Flux variable has no value.
-    pub unset_variable_warning: Option<(RepoPath, Finding)>,
+    pub(crate) unset_variable_warning: Option<(RepoPath, Finding)>,
 }
 
 impl LoadedRoot {

@@ -7,11 +7,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::PlanContext;
-use crate::kubernetes::KubeOptions;
-use crate::model::cluster::{Cluster, ClusterId};
-use crate::model::incident::Incident;
-use crate::model::placement::Placement;
-use crate::model::server_id::{ServerId, SiteId};
+use leeward_adapters::kubernetes::KubeOptions;
+use leeward_core::model::cluster::{Cluster, ClusterId};
+use leeward_core::model::incident::Incident;
+use leeward_core::model::placement::Placement;
+use leeward_core::model::server_id::{ServerId, SiteId};
 use crate::state::sites::Observations;
 
 /// The time limit for reading the clusters outside a plan. They are needed only for a warning, so a

@@ -5,12 +5,12 @@
 
 use super::PlanContext;
 use super::root::LoadedRoot;
-use crate::builder::Extent;
-use crate::discovery::Root;
-use crate::model::cluster::Cluster;
-use crate::model::finding::{Finding, ids};
-use crate::model::incident::Stage;
-use crate::render::rebase::rebase_patch;
+use leeward_adapters::builder::Extent;
+use leeward_core::discovery::Root;
+use leeward_core::model::cluster::Cluster;
+use leeward_core::model::finding::{Finding, ids};
+use leeward_core::model::incident::Stage;
+use leeward_core::render::rebase::rebase_patch;
 use crate::state::changes::{FileChanges, with_changes};
 use crate::state::deployment::read_clusters;
 use crate::workflow::recovery::overlay::removal::{OverlayHost, remove_overlay};

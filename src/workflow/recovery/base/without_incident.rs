@@ -7,17 +7,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{BuiltRoot, PlanContext};
-use crate::builder::Extent;
-use crate::discovery::Root;
-use crate::failure::{Failure, FailureKind, kind_of, refused};
-use crate::model::cluster::{Cluster, ClusterId};
-use crate::model::incident::{FoundIncident, IncidentCluster, Stage};
-use crate::model::name::IncidentId;
-use crate::model::path::RepoPath;
-use crate::render::overlay::OVERLAY_FILES;
+use leeward_adapters::builder::Extent;
+use leeward_core::discovery::Root;
+use leeward_core::failure::{Failure, FailureKind, kind_of, refused};
+use leeward_core::model::cluster::{Cluster, ClusterId};
+use leeward_core::model::incident::{FoundIncident, IncidentCluster, Stage};
+use leeward_core::model::name::IncidentId;
+use leeward_core::model::path::RepoPath;
+use leeward_core::render::overlay::OVERLAY_FILES;
 use crate::state::changes::{FileChanges, with_changes};
 use crate::state::deployment::read_clusters;
-use crate::suggestion::{Flag, Hint};
+use leeward_core::suggestion::{Flag, Hint};
 use crate::workflow::recovery::overlay::removal::remove_overlays;
 
 /// The base without the overlays that one incident has for the selected clusters.

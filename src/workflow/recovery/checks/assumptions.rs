@@ -1,12 +1,12 @@
 //! Findings about inputs that the run had to assume or could not check.
 
-use crate::model::cluster::Cluster;
-use crate::model::finding::{Finding, ids};
-use crate::model::incident::Stage;
-use crate::model::path::RepoPath;
-use crate::model::selector::Selector;
-use crate::model::target::Target;
-use crate::plan::{PlanSubject, selection};
+use leeward_core::model::cluster::Cluster;
+use leeward_core::model::finding::{Finding, ids};
+use leeward_core::model::incident::Stage;
+use leeward_core::model::path::RepoPath;
+use leeward_core::model::selector::Selector;
+use leeward_core::model::target::Target;
+use leeward_core::plan::{PlanSubject, selection};
 use crate::workflow::recovery::ProvenChanges;
 use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::recovery::request::RecoveryRequest;

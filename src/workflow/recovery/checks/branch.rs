@@ -3,11 +3,11 @@
 //!
 //! To "prove" files is to build them and compare the result with the plan.
 
-use crate::failure::refused;
-use crate::git::{Commit, Repository};
-use crate::kustomize::files::Files;
-use crate::plan::ClusterPlan;
-use crate::suggestion::SuggestedCommand;
+use leeward_core::failure::refused;
+use leeward_adapters::git::{Commit, Repository};
+use leeward_kustomize::files::Files;
+use leeward_core::plan::ClusterPlan;
+use leeward_core::suggestion::SuggestedCommand;
 use crate::workflow::recovery::Recovery;
 use crate::workflow::recovery::overlay::proof::prove_plans;
 use crate::workflow::recovery::plain_folder::build_branch_roots;
@@ -41,7 +41,7 @@ enum UnrelatedChanges {
 
 impl Recovery {
     /// Returns whether the base and leeward's branches are unchanged since planning.
-    pub fn is_current(
+    pub(crate) fn is_current(
         &self,
         repository: &Repository,
         request: &RecoveryRequest,
@@ -56,7 +56,7 @@ impl Recovery {
     ///
     /// # Errors
     /// Refuses a tree that does not match the plan, or that changes anything else.
-    pub fn prove_new_commit(
+    pub(crate) fn prove_new_commit(
         &self,
         files: &dyn Files,
         tip: &Commit,
@@ -72,7 +72,7 @@ impl Recovery {
     ///
     /// # Errors
     /// Refuses if their edits change the planned settings.
-    pub fn prove_edited_branch(&self, files: &dyn Files, tip: &Commit) -> anyhow::Result<()> {
+    pub(crate) fn prove_edited_branch(&self, files: &dyn Files, tip: &Commit) -> anyhow::Result<()> {
         self.prove_files(files, tip, UnrelatedChanges::Allowed)
     }
 

@@ -5,7 +5,7 @@
 //! write backups to the same location. An installation that follows another revision than the base
 //! branch does not receive the merged change.
 
-use crate::plan::{Plan, check_instances, check_revisions, warn_shared_root};
+use leeward_core::plan::{Plan, check_instances, check_revisions, warn_shared_root};
 use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::recovery::base::instances::find_multiple_instances;
 

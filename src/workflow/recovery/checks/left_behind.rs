@@ -5,14 +5,14 @@
 
 use std::collections::BTreeSet;
 
-use crate::discovery::Inventory;
-use crate::errors::to_failure;
-use crate::model::cluster::ClusterId;
-use crate::model::finding::{Finding, ids};
-use crate::plan::Plan;
-use crate::plan::selection::{OldStorage, UnselectedCluster};
+use leeward_core::discovery::Inventory;
+use leeward_adapters::errors::to_failure;
+use leeward_core::model::cluster::ClusterId;
+use leeward_core::model::finding::{Finding, ids};
+use leeward_core::plan::Plan;
+use leeward_core::plan::selection::{OldStorage, UnselectedCluster};
 use crate::state::unread::{UnreadReason, UnreadSource};
-use crate::threads::parallel;
+use leeward_adapters::threads::parallel;
 use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::recovery::base::instances::find_multiple_instances;
 use crate::workflow::recovery::base::root::LoadedRoot;

@@ -6,18 +6,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::builder::{BuildOutput, Builder, Extent};
-use crate::discovery::Root;
-use crate::failure::refused;
-use crate::kustomize::files::Files;
-use crate::kustomize::restrict::Restrictor;
-use crate::model::backup::BackupSpec;
-use crate::model::cluster::{Cluster, ClusterId};
-use crate::model::finding::{Finding, ids};
-use crate::model::helm::Installer;
-use crate::model::object::ObjectId;
-use crate::model::path::RepoPath;
-use crate::plan::Plan;
+use leeward_adapters::builder::{BuildOutput, Builder, Extent};
+use leeward_core::discovery::Root;
+use leeward_core::failure::refused;
+use leeward_kustomize::files::Files;
+use leeward_kustomize::restrict::Restrictor;
+use leeward_core::model::backup::BackupSpec;
+use leeward_core::model::cluster::{Cluster, ClusterId};
+use leeward_core::model::finding::{Finding, ids};
+use leeward_core::model::helm::Installer;
+use leeward_core::model::object::ObjectId;
+use leeward_core::model::path::RepoPath;
+use leeward_core::plan::Plan;
 use crate::state::changes::FileChanges;
 use crate::state::deployment::read_clusters;
 use crate::workflow::recovery::base::PlanContext;
@@ -29,7 +29,7 @@ pub(crate) struct Neighbours {
     /// The neighbours that build in the base.
     built: Vec<Neighbour>,
     /// A warning for each neighbour that does not build in the base, and so cannot be checked.
-    pub findings: Vec<Finding>,
+    pub(crate) findings: Vec<Finding>,
 }
 
 /// A root that reads a changed file.

@@ -6,12 +6,12 @@
 
 use std::collections::BTreeSet;
 
-use crate::discovery::Root;
-use crate::failure::{Failure, refused};
-use crate::model::cluster::ClusterId;
-use crate::model::path::RepoPath;
-use crate::plan::Plan;
-use crate::suggestion::Flag;
+use leeward_core::discovery::Root;
+use leeward_core::failure::{Failure, refused};
+use leeward_core::model::cluster::ClusterId;
+use leeward_core::model::path::RepoPath;
+use leeward_core::plan::Plan;
+use leeward_core::suggestion::Flag;
 use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::recovery::request::RecoveryRequest;
 

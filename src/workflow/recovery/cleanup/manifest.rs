@@ -6,13 +6,13 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 
 use super::writer::{Edits, PermanentWriter, Strategy, changes_backup_spec};
-use crate::failure::refused;
-use crate::kustomize::{Cache, Options, build};
-use crate::model::object::ObjectId;
-use crate::model::path::RepoPath;
-use crate::render::merge_patch::{MergePatch, SCHEDULE_RENAMES};
-use crate::render::variables::find_replaced;
-use crate::render::yaml_edit::{YamlFile, apply_difference};
+use leeward_core::failure::refused;
+use leeward_kustomize::{Cache, Options, build};
+use leeward_core::model::object::ObjectId;
+use leeward_core::model::path::RepoPath;
+use leeward_core::render::merge_patch::{MergePatch, SCHEDULE_RENAMES};
+use leeward_core::render::variables::find_replaced;
+use leeward_core::render::yaml_edit::{YamlFile, apply_difference};
 use crate::state::changes::{FileChanges, read_with_changes, with_changes};
 
 impl PermanentWriter<'_> {
@@ -54,7 +54,7 @@ impl PermanentWriter<'_> {
         let objects: Vec<Value> = built
             .objects
             .iter()
-            .map(crate::kustomize::Object::to_json)
+            .map(leeward_kustomize::Object::to_json)
             .collect();
 
         let mut releases = Vec::new();
@@ -172,7 +172,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::model::object::{PXC_GROUP, PXC_KIND};
+    use leeward_core::model::object::{PXC_GROUP, PXC_KIND};
 
     #[test]
     fn finds_a_cluster_by_longest_name_then_namespace_unless_ambiguous() {

@@ -6,16 +6,16 @@ use serde::Deserialize as _;
 use serde_json::Value;
 
 use super::writer::{Edits, PermanentWriter, Strategy};
-use crate::discovery::kustomization::Kustomization;
-use crate::model::cluster::{Cluster, ClusterId};
-use crate::model::incident::FoundIncident;
-use crate::model::object::ObjectId;
-use crate::model::path::RepoPath;
-use crate::plan::{BackupChange, ClusterPlan};
-use crate::render::merge_patch::MergePatch;
-use crate::render::overlay::{ActivationMethod, lenient_patch_target, patch_target};
-use crate::render::variables::find_replaced;
-use crate::render::yaml_edit::{self, KustomizationItem};
+use leeward_core::discovery::kustomization::Kustomization;
+use leeward_core::model::cluster::{Cluster, ClusterId};
+use leeward_core::model::incident::FoundIncident;
+use leeward_core::model::object::ObjectId;
+use leeward_core::model::path::RepoPath;
+use leeward_core::plan::{BackupChange, ClusterPlan};
+use leeward_core::render::merge_patch::MergePatch;
+use leeward_core::render::overlay::{ActivationMethod, lenient_patch_target, patch_target};
+use leeward_core::render::variables::find_replaced;
+use leeward_core::render::yaml_edit::{self, KustomizationItem};
 use crate::state::changes::{FileChanges, read_with_changes};
 use crate::workflow::recovery::overlay::removal::{deactivate_overlay, is_removed};
 
@@ -25,9 +25,9 @@ const PATCH_PREFIX: &str = "backup-";
 /// A cluster that needs a patch.
 pub(super) struct PendingPatch<'a> {
     /// The cluster's plan, without the changes that are already in its manifest.
-    pub plan: ClusterPlan,
+    pub(crate) plan: ClusterPlan,
     /// Receives the record of the patch.
-    pub edits: &'a mut Edits,
+    pub(crate) edits: &'a mut Edits,
 }
 
 impl PermanentWriter<'_> {

@@ -5,11 +5,11 @@
 
 use serde_json::Value;
 
-use crate::discovery::kustomization::Kustomization;
-use crate::model::finding::{Finding, ids};
-use crate::model::path::RepoPath;
-use crate::plan::{BackupChange, ClusterPlan};
-use crate::suggestion::{Flag, Subcommand, SuggestedCommand, placeholder};
+use leeward_core::discovery::kustomization::Kustomization;
+use leeward_core::model::finding::{Finding, ids};
+use leeward_core::model::path::RepoPath;
+use leeward_core::plan::{BackupChange, ClusterPlan};
+use leeward_core::suggestion::{Flag, Subcommand, SuggestedCommand, placeholder};
 use crate::workflow::recovery::base::PlanContext;
 
 /// The fields of a kustomization that run after `patches` and can read or write any field.

@@ -3,15 +3,15 @@
 use serde_json::{Value, json};
 
 use super::writer::{Edits, PermanentWriter, Strategy, changes_backup_spec};
-use crate::model::cluster::Cluster;
-use crate::model::json_pointer;
-use crate::model::path::RepoPath;
-use crate::plan::ClusterPlan;
-use crate::render::merge_patch::MergePatch;
-use crate::render::overlay::ActivationMethod;
-use crate::render::values_text;
-use crate::render::variables::find_replaced;
-use crate::render::yaml_edit::{YamlFile, apply_difference};
+use leeward_core::model::cluster::Cluster;
+use leeward_core::model::json_pointer;
+use leeward_core::model::path::RepoPath;
+use leeward_core::plan::ClusterPlan;
+use leeward_core::render::merge_patch::MergePatch;
+use leeward_core::render::overlay::ActivationMethod;
+use leeward_core::render::values_text;
+use leeward_core::render::variables::find_replaced;
+use leeward_core::render::yaml_edit::{YamlFile, apply_difference};
 use crate::state::changes::{FileChanges, read_with_changes};
 
 impl PermanentWriter<'_> {

@@ -9,14 +9,14 @@ use std::fmt;
 use anyhow::Context as _;
 
 use super::patch::PendingPatch;
-use crate::builder::Extent;
-use crate::failure::{FailureKind, kind_of, refused};
-use crate::model::finding::{Finding, ids};
-use crate::model::path::RepoPath;
-use crate::plan::{BackupChange, ClusterPlan};
-use crate::render::overlay::ActivationMethod;
+use leeward_adapters::builder::Extent;
+use leeward_core::failure::{FailureKind, kind_of, refused};
+use leeward_core::model::finding::{Finding, ids};
+use leeward_core::model::path::RepoPath;
+use leeward_core::plan::{BackupChange, ClusterPlan};
+use leeward_core::render::overlay::ActivationMethod;
 use crate::state::changes::FileChanges;
-use crate::suggestion::{Subcommand, SuggestedCommand};
+use leeward_core::suggestion::{Subcommand, SuggestedCommand};
 use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::recovery::overlay::editor::{RebuiltCluster, RootEditor};
 
@@ -61,24 +61,24 @@ impl fmt::Display for ProofFailed {
 
 /// A cluster whose permanent files passed the proof.
 pub(crate) struct WrittenCluster {
-    pub rebuilt: RebuiltCluster,
-    pub findings: Vec<Finding>,
+    pub(crate) rebuilt: RebuiltCluster,
+    pub(crate) findings: Vec<Finding>,
 }
 
 /// The edits that were made for one cluster.
 #[derive(Default)]
 pub(super) struct Edits {
-    pub has_edited_manifest: bool,
-    pub has_patch: bool,
+    pub(crate) has_edited_manifest: bool,
+    pub(crate) has_patch: bool,
     /// The patch that lists all schedules.
-    pub schedule_file: Option<RepoPath>,
-    pub replaced_variables: BTreeSet<String>,
+    pub(crate) schedule_file: Option<RepoPath>,
+    pub(crate) replaced_variables: BTreeSet<String>,
 }
 
 /// Writes the permanent files of one root.
 pub(crate) struct PermanentWriter<'a> {
-    pub state: &'a PlanContext<'a>,
-    pub editor: &'a RootEditor<'a>,
+    pub(crate) state: &'a PlanContext<'a>,
+    pub(crate) editor: &'a RootEditor<'a>,
 }
 
 impl PermanentWriter<'_> {

@@ -3,18 +3,18 @@
 
 use jiff::Timestamp;
 
-use crate::kubernetes::{ListRequest, ReadDetail, ReadRequest};
-use crate::model::backup::Storage;
-use crate::model::incident::Stage;
-use crate::model::live::{ErrorReason, RequestError};
-use crate::model::object::{ObjectId, PXC_GROUP, RESTORE_KIND};
-use crate::model::observed::Meta;
-use crate::model::version::Quirk;
-use crate::plan::{
+use leeward_adapters::kubernetes::{ListRequest, ReadDetail, ReadRequest};
+use leeward_core::model::backup::Storage;
+use leeward_core::model::incident::Stage;
+use leeward_core::model::live::{ErrorReason, RequestError};
+use leeward_core::model::object::{ObjectId, PXC_GROUP, RESTORE_KIND};
+use leeward_core::model::observed::Meta;
+use leeward_core::model::version::Quirk;
+use leeward_core::plan::{
     BinlogCache, BinlogEvidence, CacheFile, ClusterHistory, FinishedRestore, LocationState,
     PlanSubject, cache_key,
 };
-use crate::s3::Bucket;
+use leeward_adapters::s3::Bucket;
 use crate::state::sites::ClusterStorages;
 use crate::workflow::shared::integrity::StorageKeys;
 

@@ -6,11 +6,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use jiff::Timestamp;
 
 use super::live_backups::{BackupLookup, LiveBackups};
-use crate::model::cluster::Cluster;
-use crate::model::incident::Incident;
-use crate::model::observed::BackupState;
-use crate::model::server_id::ServerId;
-use crate::plan::{PriorStorageFailure, StorageRecovery};
+use leeward_core::model::cluster::Cluster;
+use leeward_core::model::incident::Incident;
+use leeward_core::model::observed::BackupState;
+use leeward_core::model::server_id::ServerId;
+use leeward_core::plan::{PriorStorageFailure, StorageRecovery};
 use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::recovery::selection::incident::ResolvedIncident;
 
@@ -22,9 +22,9 @@ struct BucketLocation {
 
 /// A storage that an open incident moved backups away from.
 pub(crate) struct FailedStorage<'a> {
-    pub storage: PriorStorageFailure,
-    pub server: ServerId,
-    pub incident: &'a Incident,
+    pub(crate) storage: PriorStorageFailure,
+    pub(crate) server: ServerId,
+    pub(crate) incident: &'a Incident,
 }
 
 /// Returns the storages that failed in open incidents other than `current`.

@@ -3,11 +3,11 @@
 use jiff::Timestamp;
 
 use super::live_backups::LiveBackups;
-use crate::backups::{DeletionPlan, IncidentFacts};
-use crate::model::backup::Storage;
-use crate::model::finding::{Finding, Level, ids};
-use crate::model::live::{ErrorReason, RequestError};
-use crate::plan::{ClusterPlan, Plan, PlanSubject};
+use leeward_core::backups::{DeletionPlan, IncidentFacts};
+use leeward_core::model::backup::Storage;
+use leeward_core::model::finding::{Finding, Level, ids};
+use leeward_core::model::live::{ErrorReason, RequestError};
+use leeward_core::plan::{ClusterPlan, Plan, PlanSubject};
 use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::shared::deletions::{BinlogFolder, DeletionReader};
 use crate::workflow::shared::integrity::{BackupChecker, CheckOptions, StorageKeys};

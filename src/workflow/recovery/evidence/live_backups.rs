@@ -7,16 +7,16 @@ use std::sync::Arc;
 
 use anyhow::Context as _;
 
-use crate::failure::{Failure, refused};
-use crate::model::backup::BackupSpec;
-use crate::model::cluster::{Cluster, ClusterId};
-use crate::model::incident::{Action, Stage};
-use crate::model::observed::{BackupObject, ClusterState, Meta};
-use crate::model::version::VersionRules;
-use crate::plan::{PlanSubject, has_storages_of_git};
+use leeward_core::failure::{Failure, refused};
+use leeward_core::model::backup::BackupSpec;
+use leeward_core::model::cluster::{Cluster, ClusterId};
+use leeward_core::model::incident::{Action, Stage};
+use leeward_core::model::observed::{BackupObject, ClusterState, Meta};
+use leeward_core::model::version::VersionRules;
+use leeward_core::plan::{PlanSubject, has_storages_of_git};
 use crate::state::Declared;
 use crate::state::sites::{LiveCluster, Observation, Observations, Unobserved, access_for};
-use crate::suggestion::{Flag, Hint, placeholder};
+use leeward_core::suggestion::{Flag, Hint, placeholder};
 use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::recovery::base::instances::find_multiple_instances;
 use crate::workflow::recovery::request::SavedVerdict;

@@ -2,17 +2,17 @@
 
 use jiff::Timestamp;
 
-use crate::integrity::{FolderContents, binlog_key_prefix, binlog_start_time, cluster_in_name};
-use crate::model::backup::Storage;
-use crate::model::live::{ErrorReason, RequestError};
-use crate::model::observed::BackupState;
-use crate::model::setting::Setting;
-use crate::plan::{
+use leeward_core::integrity::{FolderContents, binlog_key_prefix, binlog_start_time, cluster_in_name};
+use leeward_core::model::backup::Storage;
+use leeward_core::model::live::{ErrorReason, RequestError};
+use leeward_core::model::observed::BackupState;
+use leeward_core::model::setting::Setting;
+use leeward_core::plan::{
     AddressEvidence, PlanSubject, StorageScope, find_other_server, has_same_host, shares_setting,
 };
-use crate::s3::Bucket;
+use leeward_adapters::s3::Bucket;
 use crate::state::sites::ClusterStorages;
-use crate::verify::BackupDestination;
+use leeward_core::verify::BackupDestination;
 use crate::workflow::shared::integrity::StorageKeys;
 
 /// Compares the old and the new endpoint for one cluster.

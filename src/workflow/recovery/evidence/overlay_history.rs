@@ -1,10 +1,10 @@
 //! Reads from Git whether an overlay (an incident's patch) has changed since a verdict was saved.
 
-use crate::git::{Base, Repository};
-use crate::model::incident::FoundIncident;
-use crate::redact::sanitize_line;
+use leeward_adapters::git::{Base, Repository};
+use leeward_core::model::incident::FoundIncident;
+use leeward_core::redact::sanitize_line;
 use crate::state::incidents::overlay_digest;
-use crate::verify::{OverlayHistory, VerdictClaim};
+use leeward_core::verify::{OverlayHistory, VerdictClaim};
 
 /// Compares the overlay in the base with the one that was verified. For a verdict without a digest,
 /// the digest is computed from its commit.

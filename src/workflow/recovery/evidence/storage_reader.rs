@@ -9,11 +9,11 @@ use jiff::Timestamp;
 
 use super::binlog_location::LocationReader;
 use super::live_backups::{BackupLookup, LiveBackups};
-use crate::integrity::{CheckedBackup, Restorability};
-use crate::model::backup::Storage;
-use crate::model::incident::Stage;
-use crate::model::observed::{BackupObject, BackupState};
-use crate::plan::{BackupProof, PlanSubject, find_next_binlog_storage};
+use leeward_core::integrity::{CheckedBackup, Restorability};
+use leeward_core::model::backup::Storage;
+use leeward_core::model::incident::Stage;
+use leeward_core::model::observed::{BackupObject, BackupState};
+use leeward_core::plan::{BackupProof, PlanSubject, find_next_binlog_storage};
 use crate::state::sites::{ClusterStorages, LiveCluster};
 use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::shared::integrity::{BackupChecker, CheckOptions, StorageKeys};

@@ -22,19 +22,19 @@ use super::evidence::storage_reader::attach_storage_evidence;
 use super::request::RecoveryRequest;
 use super::selection::incident::ResolvedIncident;
 use super::selection::selected::SelectedCluster;
-use crate::failure::usage;
-use crate::model::cluster::Cluster;
-use crate::model::incident::{Action, Incident, Stage};
-use crate::model::name::parse_object_name;
-use crate::model::object::Object;
-use crate::model::server_id::ServerMatch;
-use crate::model::target::Target;
-use crate::plan::{
+use leeward_core::failure::usage;
+use leeward_core::model::cluster::Cluster;
+use leeward_core::model::incident::{Action, Incident, Stage};
+use leeward_core::model::name::parse_object_name;
+use leeward_core::model::object::Object;
+use leeward_core::model::server_id::ServerMatch;
+use leeward_core::model::target::Target;
+use leeward_core::plan::{
     self, BackupProof, BinlogEvidence, PlanSubject, PriorStorageFailure, RepairFacts,
 };
-use crate::render::proof::produced_secrets;
+use leeward_core::render::proof::produced_secrets;
 use crate::state::config::work_tree_config_with_target;
-use crate::suggestion::{Flag, Hint};
+use leeward_core::suggestion::{Flag, Hint};
 use secrets::{find_renamed_secrets, secrets_in_other_namespaces};
 use target::resolve_target;
 use written_storages::read_written_storages;
@@ -177,7 +177,7 @@ pub(super) fn build_subject(
         binlogs: BinlogEvidence::default(),
         inspected_backups: Vec::new(),
         live_backups: None,
-        access_flags: crate::suggestion::Arguments::new(),
+        access_flags: leeward_core::suggestion::Arguments::new(),
         backup_count_error: None,
         terminating_backups: Vec::new(),
         failed_storages: prior_failures,

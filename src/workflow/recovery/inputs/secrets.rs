@@ -3,12 +3,12 @@
 
 use std::collections::BTreeSet;
 
-use crate::model::object::Object;
-use crate::model::repair::RepairSettings;
-use crate::model::setting::Setting;
-use crate::model::target::{SecretKeyRef, Target};
-use crate::plan::{ForeignSecret, RenamedSecret};
-use crate::render::proof::produced_secrets;
+use leeward_core::model::object::Object;
+use leeward_core::model::repair::RepairSettings;
+use leeward_core::model::setting::Setting;
+use leeward_core::model::target::{SecretKeyRef, Target};
+use leeward_core::plan::{ForeignSecret, RenamedSecret};
+use leeward_core::render::proof::produced_secrets;
 
 /// Returns the Secrets that the build produces outside the cluster's namespace.
 pub(super) fn secrets_in_other_namespaces(

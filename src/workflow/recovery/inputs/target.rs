@@ -5,15 +5,15 @@
 use anyhow::Context as _;
 use serde_json::Value;
 
-use crate::failure::{Failure, refused, usage};
-use crate::model::cluster::Cluster;
-use crate::model::incident::{Action, FoundIncident, Incident, Stage};
-use crate::model::target::Target;
-use crate::model::target_entry::{TargetEntry, TargetSyntax, TargetType};
-use crate::plan::selection::ChosenAction;
-use crate::plan::target_from_patch;
-use crate::render::json_patch;
-use crate::suggestion::{Flag, Hint, placeholder};
+use leeward_core::failure::{Failure, refused, usage};
+use leeward_core::model::cluster::Cluster;
+use leeward_core::model::incident::{Action, FoundIncident, Incident, Stage};
+use leeward_core::model::target::Target;
+use leeward_core::model::target_entry::{TargetEntry, TargetSyntax, TargetType};
+use leeward_core::plan::selection::ChosenAction;
+use leeward_core::plan::target_from_patch;
+use leeward_core::render::json_patch;
+use leeward_core::suggestion::{Flag, Hint, placeholder};
 use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::recovery::selection::incident::ResolvedIncident;
 

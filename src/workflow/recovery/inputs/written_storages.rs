@@ -4,11 +4,11 @@ use anyhow::Context as _;
 use serde_json::Value;
 
 use super::target::read_overlay_operations;
-use crate::model::backup::Storage;
-use crate::model::cluster::{Cluster, ClusterId};
-use crate::model::location_template::WrittenStorages;
-use crate::model::name::IncidentId;
-use crate::model::yaml;
+use leeward_core::model::backup::Storage;
+use leeward_core::model::cluster::{Cluster, ClusterId};
+use leeward_core::model::location_template::WrittenStorages;
+use leeward_core::model::name::IncidentId;
+use leeward_core::model::yaml;
 use crate::workflow::recovery::base::{BuiltRoot, PlanContext};
 
 /// Collects the storages of `cluster` with their variables unsubstituted, and the records of the

@@ -6,18 +6,18 @@ use anyhow::Context as _;
 use serde_json::Value;
 
 use super::definition::Definition;
-use crate::failure::{Failure, external, refused};
-use crate::fleet::Fleet;
-use crate::kubernetes::{KubeClient, KubeOptions};
-use crate::model::cluster::{Cluster, ClusterId};
-use crate::model::live::{ReadResult, RequestError};
-use crate::model::object::{Object, PXC_KIND};
-use crate::model::observed::ClusterState;
-use crate::model::path::RepoPath;
-use crate::model::selector::Selector;
-use crate::plan::LiveRecords;
+use leeward_core::failure::{Failure, external, refused};
+use leeward_core::fleet::Fleet;
+use leeward_adapters::kubernetes::{KubeClient, KubeOptions};
+use leeward_core::model::cluster::{Cluster, ClusterId};
+use leeward_core::model::live::{ReadResult, RequestError};
+use leeward_core::model::object::{Object, PXC_KIND};
+use leeward_core::model::observed::ClusterState;
+use leeward_core::model::path::RepoPath;
+use leeward_core::model::selector::Selector;
+use leeward_core::plan::LiveRecords;
 use crate::state::sites::{check_identity, cluster_lookup, cluster_request};
-use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
+use leeward_core::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
 use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::recovery::evidence::provenance::has_other_source;
 
@@ -28,13 +28,13 @@ pub(super) type ManualClusters = BTreeMap<ClusterId, ManualCluster>;
 
 pub(super) struct ManualCluster {
     /// The cluster without its incident records.
-    pub cluster: Cluster,
-    pub records: LiveRecords,
+    pub(crate) cluster: Cluster,
+    pub(crate) records: LiveRecords,
     /// The object as the API server returned it.
-    pub object: Value,
-    pub definition: Definition,
+    pub(crate) object: Value,
+    pub(crate) definition: Definition,
     /// The value of `--cluster` that selects it.
-    pub selector: String,
+    pub(crate) selector: String,
 }
 
 /// Returns the clusters to select from, and the access with the context that they were read from.

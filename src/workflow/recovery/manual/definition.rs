@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use crate::discovery::{ClusterOrigin, Tool, UnmanagedCluster};
-use crate::model::cluster::Cluster;
-use crate::model::object::Object;
-use crate::render::manual::BlockForm;
+use leeward_core::discovery::{ClusterOrigin, Tool, UnmanagedCluster};
+use leeward_core::model::cluster::Cluster;
+use leeward_core::model::object::Object;
+use leeward_core::render::manual::BlockForm;
 use crate::workflow::recovery::base::PlanContext;
 
 /// The pointer to the backup settings in the values of Percona's chart.
@@ -13,8 +13,8 @@ const VALUES_POINTER: &str = "/backup";
 
 pub(super) struct Definition {
     /// Several if Git does not show which one defines the cluster.
-    pub files: Vec<String>,
-    pub form: BlockForm,
+    pub(crate) files: Vec<String>,
+    pub(crate) form: BlockForm,
 }
 
 impl Definition {

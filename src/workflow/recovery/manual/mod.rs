@@ -29,36 +29,36 @@ use super::selection::incident::{ResolvedIncident, resolve_incident};
 use super::selection::repair::narrow_to_repairable;
 use super::selection::target::choose_target;
 use super::{Recovery, RecoveryRequest};
-use crate::errors::to_failure;
-use crate::failure::{Failure, refused, usage};
-use crate::kubernetes::KubeOptions;
-use crate::model::cluster::{Cluster, ClusterId};
-use crate::model::deployer::Deployer;
-use crate::model::everest::everest_advice;
-use crate::model::finding::Level;
-use crate::model::incident::Stage;
-use crate::model::path::RepoPath;
-use crate::next_step::FlagOrder;
-use crate::next_step::manual::{ManualCommands, plan_accepted};
-use crate::plan::{self, ClusterPlan};
-use crate::readiness::RehearsalError;
-use crate::redact::{Redactor, secret_values};
-use crate::render::manual::{BlockForm, PastedBlock, omit_free_text};
-use crate::render::manual_findings::{describe_omissions, refuse_inline_keys, warn_patch_undone};
-use crate::report::{ManualChange, ManualForm, list_manual_steps};
+use leeward_adapters::errors::to_failure;
+use leeward_core::failure::{Failure, refused, usage};
+use leeward_adapters::kubernetes::KubeOptions;
+use leeward_core::model::cluster::{Cluster, ClusterId};
+use leeward_core::model::deployer::Deployer;
+use leeward_core::model::everest::everest_advice;
+use leeward_core::model::finding::Level;
+use leeward_core::model::incident::Stage;
+use leeward_core::model::path::RepoPath;
+use leeward_core::next_step::FlagOrder;
+use leeward_core::next_step::manual::{ManualCommands, plan_accepted};
+use leeward_core::plan::{self, ClusterPlan};
+use leeward_core::readiness::RehearsalError;
+use leeward_core::redact::{Redactor, secret_values};
+use leeward_core::render::manual::{BlockForm, PastedBlock, omit_free_text};
+use leeward_core::render::manual_findings::{describe_omissions, refuse_inline_keys, warn_patch_undone};
+use leeward_core::report::{ManualChange, ManualForm, list_manual_steps};
 use crate::state::Workspace;
-use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
+use leeward_core::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
 use crate::workflow::recovery::evidence::destination::DestinationEvidence;
 use clusters::{ManualCluster, ManualClusters, find_live_clusters};
 
 pub(crate) use survey::{LiveSurvey, WatchedCluster};
 
 /// The options of `plan` that a change by hand depends on.
-pub struct ManualOptions {
+pub(crate) struct ManualOptions {
     /// Whether `--manual` is set, which also allows clusters that leeward could change in Git.
-    pub is_requested: bool,
-    pub direct_script: bool,
-    pub has_output_folder: bool,
+    pub(crate) is_requested: bool,
+    pub(crate) direct_script: bool,
+    pub(crate) has_output_folder: bool,
 }
 
 /// Plans from the live clusters. Unless `--manual` is set, returns `None` if the request is not about

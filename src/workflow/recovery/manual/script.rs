@@ -5,15 +5,15 @@ use serde_json::Value;
 
 use super::clusters::ManualClusters;
 use super::create_redactor;
-use crate::direct_script::{EXIT_STATUS, ScriptBlock, patch_without_ownership, render_blocks};
-use crate::failure::{Failure, refused};
-use crate::kubernetes::KubeOptions;
-use crate::model::object::{ObjectId, PXC_GROUP, PXC_KIND};
-use crate::model::observed::Meta;
-use crate::plan::Plan;
-use crate::render::manual::{has_secret_in_patch, render_live_patch};
-use crate::report::ManualChange;
-use crate::suggestion::{Flag, Hint};
+use leeward_core::direct_script::{EXIT_STATUS, ScriptBlock, patch_without_ownership, render_blocks};
+use leeward_core::failure::{Failure, refused};
+use leeward_adapters::kubernetes::KubeOptions;
+use leeward_core::model::object::{ObjectId, PXC_GROUP, PXC_KIND};
+use leeward_core::model::observed::Meta;
+use leeward_core::plan::Plan;
+use leeward_core::render::manual::{has_secret_in_patch, render_live_patch};
+use leeward_core::report::ManualChange;
+use leeward_core::suggestion::{Flag, Hint};
 use crate::workflow::recovery::direct::to_kubectl;
 
 /// Ends the text that the script prints.

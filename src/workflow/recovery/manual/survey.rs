@@ -5,47 +5,47 @@ use std::sync::Arc;
 
 use super::clusters::live_id;
 use super::definition::Definition;
-use crate::failure::Failure;
-use crate::fleet::context_hint;
-use crate::kubernetes::KubeOptions;
-use crate::model::cluster::{Cluster, ClusterId};
-use crate::model::config::Config;
-use crate::model::declaration::Declaration;
-use crate::model::deployer::Deployer;
-use crate::model::everest::everest_advice;
-use crate::model::finding::{Finding, ids};
-use crate::model::object::Object;
-use crate::model::selector::Selector;
-use crate::next_step::FlagOrder;
-use crate::next_step::manual::{ManualCommands, PausedBinlogs};
-use crate::plan::LiveRecords;
+use leeward_core::failure::Failure;
+use leeward_core::fleet::context_hint;
+use leeward_adapters::kubernetes::KubeOptions;
+use leeward_core::model::cluster::{Cluster, ClusterId};
+use leeward_core::model::config::Config;
+use leeward_core::model::declaration::Declaration;
+use leeward_core::model::deployer::Deployer;
+use leeward_core::model::everest::everest_advice;
+use leeward_core::model::finding::{Finding, ids};
+use leeward_core::model::object::Object;
+use leeward_core::model::selector::Selector;
+use leeward_core::next_step::FlagOrder;
+use leeward_core::next_step::manual::{ManualCommands, PausedBinlogs};
+use leeward_core::plan::LiveRecords;
 use crate::state::sites::{ListedCluster, SiteListing, UnlistedSite};
 use crate::state::unread::{UnreadReason, UnreadSource, live_cluster_keys};
 use crate::state::{RepositoryOptions, Workspace};
-use crate::suggestion::{Arguments, Flag, Hint};
+use leeward_core::suggestion::{Arguments, Flag, Hint};
 use crate::workflow::recovery::RecoveryRequest;
 use crate::workflow::recovery::base::PlanContext;
 
 /// The live clusters that leeward cannot change. The default stands for a run that lists no site.
 #[derive(Default)]
 pub(crate) struct LiveSurvey {
-    pub clusters: Vec<WatchedCluster>,
-    pub unlisted: Vec<UnlistedSite>,
-    pub reached_contexts: Vec<Option<String>>,
-    pub warnings: Vec<Finding>,
+    pub(crate) clusters: Vec<WatchedCluster>,
+    pub(crate) unlisted: Vec<UnlistedSite>,
+    pub(crate) reached_contexts: Vec<Option<String>>,
+    pub(crate) warnings: Vec<Finding>,
     /// Whether all namespaces of all known sites were listed.
-    pub is_complete: bool,
+    pub(crate) is_complete: bool,
 }
 
 pub(crate) struct WatchedCluster {
     /// The id that `plan --manual` gives it. Its root is not a folder.
-    pub id: ClusterId,
-    pub live: ListedCluster,
-    pub deployer: Deployer,
+    pub(crate) id: ClusterId,
+    pub(crate) live: ListedCluster,
+    pub(crate) deployer: Deployer,
     /// The files and folders that may define it.
-    pub files: Vec<String>,
+    pub(crate) files: Vec<String>,
     /// A cluster on another site that `--context` would confuse it with.
-    pub namesake: Option<ClusterId>,
+    pub(crate) namesake: Option<ClusterId>,
     /// The names of the [`UnreadSource`]s that may define it.
     sources: Vec<String>,
     /// The clusters that it may be, from roots that nothing in Git deploys.

@@ -3,57 +3,57 @@
 
 use super::proof::prove_plans;
 use super::removal::OverlayHost;
-use crate::builder::{BuildOutput, Builder, Extent};
-use crate::kustomize::files::Files;
-use crate::model::incident::FoundIncident;
-use crate::model::path::RepoPath;
-use crate::plan::ClusterPlan;
-use crate::redact::secret_values;
-use crate::render::overlay::ActivationMethod;
-use crate::render::proof::ProofMismatch;
+use leeward_adapters::builder::{BuildOutput, Builder, Extent};
+use leeward_kustomize::files::Files;
+use leeward_core::model::incident::FoundIncident;
+use leeward_core::model::path::RepoPath;
+use leeward_core::plan::ClusterPlan;
+use leeward_core::redact::secret_values;
+use leeward_core::render::overlay::ActivationMethod;
+use leeward_core::render::proof::ProofMismatch;
 use crate::state::changes::{FileChanges, with_changes};
 use crate::workflow::recovery::base::BuiltRoot;
 
 /// Edits and builds one root. It is independent of other roots, so several can run in parallel.
 pub(crate) struct RootEditor<'a> {
     /// The files of the base, including the changes to the roots that this one includes.
-    pub files: &'a dyn Files,
-    pub builder: &'a Builder,
+    pub(crate) files: &'a dyn Files,
+    pub(crate) builder: &'a Builder,
     /// The activation methods to try, in order.
-    pub methods: &'static [ActivationMethod],
-    pub root: &'a PlannedRoot<'a>,
+    pub(crate) methods: &'static [ActivationMethod],
+    pub(crate) root: &'a PlannedRoot<'a>,
 }
 
 /// A root with the overlays to add to it.
 pub(crate) struct PlannedRoot<'a> {
     /// The root in the base.
-    pub in_base: &'a BuiltRoot,
-    pub host: OverlayHost,
+    pub(crate) in_base: &'a BuiltRoot,
+    pub(crate) host: OverlayHost,
     /// The number of kustomizations that read this one, including itself.
-    pub reader_count: usize,
-    pub overlays: Vec<PlannedOverlay<'a>>,
+    pub(crate) reader_count: usize,
+    pub(crate) overlays: Vec<PlannedOverlay<'a>>,
 }
 
 /// The overlay to write for one cluster.
 pub(crate) struct PlannedOverlay<'a> {
-    pub plan: &'a ClusterPlan,
-    pub folder: RepoPath,
+    pub(crate) plan: &'a ClusterPlan,
+    pub(crate) folder: RepoPath,
     /// The overlay of the same incident that is already in the base.
-    pub merged_overlay: Option<&'a FoundIncident>,
+    pub(crate) merged_overlay: Option<&'a FoundIncident>,
 }
 
 /// A cluster whose change is in effect in a build that matches the plan.
 pub(crate) struct RebuiltCluster {
     /// `None` if the change is in the cluster's own manifest or Helm values.
-    pub method: Option<ActivationMethod>,
+    pub(crate) method: Option<ActivationMethod>,
     /// The reason why the preferred method was rejected.
-    pub fallback_reason: Option<String>,
+    pub(crate) fallback_reason: Option<String>,
     /// The cluster's YAML in the build of the base.
-    pub yaml_before: String,
+    pub(crate) yaml_before: String,
     /// The cluster's YAML in the build of the result.
-    pub yaml_after: String,
+    pub(crate) yaml_after: String,
     /// The values to redact from `yaml_before` and `yaml_after`.
-    pub secret_values: Vec<String>,
+    pub(crate) secret_values: Vec<String>,
 }
 
 impl RootEditor<'_> {

@@ -4,10 +4,10 @@ use anyhow::Context as _;
 
 use super::editor::{PlannedOverlay, RebuiltCluster, RootEditor};
 use super::removal::remove_overlay;
-use crate::builder::Extent;
-use crate::failure::refused;
-use crate::render::overlay::{ActivationMethod, render_in_place_overlay};
-use crate::render::values_edit::{EDIT_FILE, ValuesFile};
+use leeward_adapters::builder::Extent;
+use leeward_core::failure::refused;
+use leeward_core::render::overlay::{ActivationMethod, render_in_place_overlay};
+use leeward_core::render::values_edit::{EDIT_FILE, ValuesFile};
 use crate::state::changes::{FileChanges, read_with_changes};
 
 impl RootEditor<'_> {

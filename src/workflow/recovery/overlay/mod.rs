@@ -20,11 +20,11 @@ use super::ProvenChanges;
 use super::base::PlanContext;
 use super::base::without_incident::BaseWithoutIncident;
 use super::plans_by_root::group_by_root;
-use crate::model::incident::Stage;
-use crate::model::path::RepoPath;
-use crate::plan::Plan;
+use leeward_core::model::incident::Stage;
+use leeward_core::model::path::RepoPath;
+use leeward_core::plan::Plan;
 use crate::state::changes::{FileChanges, with_changes};
-use crate::threads::parallel;
+use leeward_adapters::threads::parallel;
 use editor::{PlannedOverlay, PlannedRoot, RebuiltCluster, RootEditor};
 
 /// Renders, activates and proves every root that has a cluster of the plan.

@@ -5,13 +5,13 @@
 use serde_json::Value;
 
 use super::editor::{PlannedOverlay, RootEditor};
-use crate::builder::Extent;
-use crate::discovery::kustomization::Kustomization;
-use crate::failure::{Failure, refused};
-use crate::render::overlay::ActivationMethod;
-use crate::render::proof::ProofMismatch;
+use leeward_adapters::builder::Extent;
+use leeward_core::discovery::kustomization::Kustomization;
+use leeward_core::failure::{Failure, refused};
+use leeward_core::render::overlay::ActivationMethod;
+use leeward_core::render::proof::ProofMismatch;
 use crate::state::changes::{FileChanges, read_with_changes};
-use crate::suggestion::{Subcommand, SuggestedCommand};
+use leeward_core::suggestion::{Subcommand, SuggestedCommand};
 
 /// The fields that can override an overlay: those that run after `patches`, in the order of a build
 /// (docs/internals/conventions.md 6.1), and finally `patches` itself, which runs after components.

@@ -7,12 +7,12 @@
 use serde_json::Value;
 
 use super::editor::RootEditor;
-use crate::builder::Extent;
-use crate::discovery::{BuildSettings, Owner};
-use crate::kustomize::files::Files;
-use crate::model::finding::Finding;
-use crate::model::path::RepoPath;
-use crate::plan::{Plan, refuse_owner_override};
+use leeward_adapters::builder::Extent;
+use leeward_core::discovery::{BuildSettings, Owner};
+use leeward_kustomize::files::Files;
+use leeward_core::model::finding::Finding;
+use leeward_core::model::path::RepoPath;
+use leeward_core::plan::{Plan, refuse_owner_override};
 use crate::state::changes::{FileChanges, with_changes};
 
 /// The error for a root whose owner overrides the backup settings that an overlay has to change.

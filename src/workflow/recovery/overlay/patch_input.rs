@@ -10,17 +10,17 @@ use serde_json::Value;
 
 use super::editor::RootEditor;
 use super::removal::OverlayHost;
-use crate::builder::Extent;
-use crate::discovery::BuildSettings;
-use crate::discovery::kustomization::Kustomization;
-use crate::failure::{Failure, refused};
-use crate::model::cluster::Cluster;
-use crate::model::object::Object;
-use crate::model::path::RepoPath;
-use crate::plan::{BackupChange, ClusterPlan};
-use crate::render::overlay::{ActivationMethod, lenient_patch_target, patch_target};
-use crate::render::variables::Variables;
-use crate::render::yaml_edit::PatchTarget;
+use leeward_adapters::builder::Extent;
+use leeward_core::discovery::BuildSettings;
+use leeward_core::discovery::kustomization::Kustomization;
+use leeward_core::failure::{Failure, refused};
+use leeward_core::model::cluster::Cluster;
+use leeward_core::model::object::Object;
+use leeward_core::model::path::RepoPath;
+use leeward_core::plan::{BackupChange, ClusterPlan};
+use leeward_core::render::overlay::{ActivationMethod, lenient_patch_target, patch_target};
+use leeward_core::render::variables::Variables;
+use leeward_core::render::yaml_edit::PatchTarget;
 use crate::state::changes::{FileChanges, read_with_changes};
 
 /// The objects of a root as they are when a patch is applied.

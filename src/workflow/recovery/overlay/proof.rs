@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-use crate::builder::BuildOutput;
-use crate::model::incident::Stage;
-use crate::model::object::Object;
-use crate::plan::ClusterPlan;
-use crate::render::proof::{ProofInput, ProofMismatch, prove};
+use leeward_adapters::builder::BuildOutput;
+use leeward_core::model::incident::Stage;
+use leeward_core::model::object::Object;
+use leeward_core::plan::ClusterPlan;
+use leeward_core::render::proof::{ProofInput, ProofMismatch, prove};
 
 /// Checks that `built` differs from `base` exactly as the plans require.
 pub(crate) fn prove_plans(

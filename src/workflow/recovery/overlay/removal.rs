@@ -2,16 +2,16 @@
 
 use anyhow::Context as _;
 
-use crate::failure::refused;
-use crate::kustomize::files::{Entry, Files};
-use crate::model::cluster::Cluster;
-use crate::model::incident::FoundIncident;
-use crate::model::path::RepoPath;
-use crate::render::overlay::OVERLAY_FILES;
-use crate::render::values_edit::{EDIT_FILE, ValuesFile};
-use crate::render::yaml_edit;
+use leeward_core::failure::refused;
+use leeward_kustomize::files::{Entry, Files};
+use leeward_core::model::cluster::Cluster;
+use leeward_core::model::incident::FoundIncident;
+use leeward_core::model::path::RepoPath;
+use leeward_core::render::overlay::OVERLAY_FILES;
+use leeward_core::render::values_edit::{EDIT_FILE, ValuesFile};
+use leeward_core::render::yaml_edit;
 use crate::state::changes::{FileChanges, read_with_changes, with_changes};
-use crate::suggestion::SuggestedCommand;
+use leeward_core::suggestion::SuggestedCommand;
 
 /// The file in which the overlays of a root take effect.
 pub(crate) enum OverlayHost {

@@ -7,15 +7,15 @@ pub(super) mod cleanup;
 mod objects;
 
 use super::base::PlanContext;
-use crate::builder::{BuildOutput, Builder, Extent};
-use crate::discovery::kustomization::find_in_folder;
-use crate::discovery::{BuildSettings, IndexedTree, Root, find_incident_files, resolve};
-use crate::failure::{FailureKind, kind_of, refused};
-use crate::kustomize::files::{Entry, Files};
-use crate::kustomize::restrict::Restrictor;
-use crate::model::finding::{Finding, ids};
-use crate::model::object::RESTORE_KIND;
-use crate::model::path::RepoPath;
+use leeward_adapters::builder::{BuildOutput, Builder, Extent};
+use leeward_core::discovery::kustomization::find_in_folder;
+use leeward_core::discovery::{BuildSettings, IndexedTree, Root, find_incident_files, resolve};
+use leeward_core::failure::{FailureKind, kind_of, refused};
+use leeward_kustomize::files::{Entry, Files};
+use leeward_kustomize::restrict::Restrictor;
+use leeward_core::model::finding::{Finding, ids};
+use leeward_core::model::object::RESTORE_KIND;
+use leeward_core::model::path::RepoPath;
 use crate::state::changes::{FileChanges, with_changes};
 use crate::state::deployment::render_kustomization;
 use objects::PlainObjects;
@@ -82,8 +82,8 @@ pub(crate) fn list_paths(
 
 /// A new kustomization that builds exactly the objects in the manifests of a plain root.
 pub(crate) struct Conversion {
-    pub changes: FileChanges,
-    pub built: BuildOutput,
+    pub(crate) changes: FileChanges,
+    pub(crate) built: BuildOutput,
 }
 
 /// Creates the kustomization of a plain root, and compares its build with the manifests themselves.

@@ -9,13 +9,13 @@ use std::fmt;
 
 use serde_json::Value;
 
-use crate::builder::{BuildOutput, Builder, Extent};
-use crate::discovery::{self, Controller, PathKind, Root};
-use crate::failure::{Failure, refused};
-use crate::kustomize::files::Files;
-use crate::kustomize::read_manifest;
-use crate::model::object::{Object, ObjectId, UnversionedKey, child_pointer};
-use crate::model::path::RepoPath;
+use leeward_adapters::builder::{BuildOutput, Builder, Extent};
+use leeward_core::discovery::{self, Controller, PathKind, Root};
+use leeward_core::failure::{Failure, refused};
+use leeward_kustomize::files::Files;
+use leeward_kustomize::read_manifest;
+use leeward_core::model::object::{Object, ObjectId, UnversionedKey, child_pointer};
+use leeward_core::model::path::RepoPath;
 
 /// kustomize leaves objects with this annotation out of a build.
 const LOCAL_CONFIG: &str = "config.kubernetes.io/local-config";

@@ -20,17 +20,17 @@ use super::evidence::provenance::find_provenances;
 use super::manual::LiveSurvey;
 use super::request::RecoveryRequest;
 use super::selection::clusters::all_excluded_error;
-use crate::git::{Base, Tree};
-use crate::model::backup::Storage;
-use crate::model::cluster::{Cluster, ClusterId};
-use crate::model::config::Config;
-use crate::model::finding::{Finding, Level};
-use crate::model::incident::Incident;
-use crate::readiness::{
+use leeward_adapters::git::{Base, Tree};
+use leeward_core::model::backup::Storage;
+use leeward_core::model::cluster::{Cluster, ClusterId};
+use leeward_core::model::config::Config;
+use leeward_core::model::finding::{Finding, Level};
+use leeward_core::model::incident::Incident;
+use leeward_core::readiness::{
     FolderConflicts, OutageRehearsal, RehearsalError, SharedFolders, warn_assumed_source,
 };
-use crate::setup::warn_plain_folders;
-use crate::source_proof::Provenance;
+use leeward_core::setup::warn_plain_folders;
+use leeward_core::source_proof::Provenance;
 use crate::state::Workspace;
 use crate::state::sites::Observations;
 use crate::state::source_proof::Provenances;
@@ -39,32 +39,32 @@ use outages::{ServerIndex, group_by_outage};
 use runner::OutageRunner;
 
 pub(crate) struct Rehearsal {
-    pub base: Base,
-    pub config: Config,
-    pub clusters: Vec<RehearsedCluster>,
+    pub(crate) base: Base,
+    pub(crate) config: Config,
+    pub(crate) clusters: Vec<RehearsedCluster>,
     /// Empty if the request has no access to the sites.
-    pub observations: Arc<Observations>,
-    pub unread: Vec<UnreadSource>,
+    pub(crate) observations: Arc<Observations>,
+    pub(crate) unread: Vec<UnreadSource>,
     /// The conflicts between clusters that share a folder on a storage. They can involve clusters
     /// that are not selected.
-    pub folder_conflicts: FolderConflicts,
+    pub(crate) folder_conflicts: FolderConflicts,
     /// The selected live clusters that leeward cannot change.
-    pub survey: LiveSurvey,
+    pub(crate) survey: LiveSurvey,
     /// The warnings of discovery.
-    pub findings: Vec<Finding>,
+    pub(crate) findings: Vec<Finding>,
 }
 
 pub(crate) struct RehearsedCluster {
-    pub cluster: Cluster,
-    pub display_name: String,
-    pub provenance: Provenance,
-    pub merged_incidents: Vec<Incident>,
+    pub(crate) cluster: Cluster,
+    pub(crate) display_name: String,
+    pub(crate) provenance: Provenance,
+    pub(crate) merged_incidents: Vec<Incident>,
     /// The incidents that have no merged stage.
-    pub proposed_incidents: Vec<Incident>,
+    pub(crate) proposed_incidents: Vec<Incident>,
     /// Sorted by `targetOrder`.
-    pub outages: Vec<OutageRehearsal>,
+    pub(crate) outages: Vec<OutageRehearsal>,
     /// One storage for each server that has no target.
-    pub storages_without_target: Vec<String>,
+    pub(crate) storages_without_target: Vec<String>,
 }
 
 impl RehearsedCluster {
@@ -79,12 +79,12 @@ impl RehearsedCluster {
 /// The failure of a server that a cluster writes to.
 pub(crate) struct ServerFailure {
     /// As the cluster has it in Git.
-    pub endpoint: String,
+    pub(crate) endpoint: String,
     /// The target of an open incident for this failure. It is used if the cluster has it too.
-    pub chosen_target: Option<String>,
+    pub(crate) chosen_target: Option<String>,
     /// Whether the diagnosis calls for a buffer. The diagnosis may be that of another cluster, so a
     /// buffer is chosen only if this cluster has no S3 target left that has not failed.
-    pub prefers_buffer: bool,
+    pub(crate) prefers_buffer: bool,
 }
 
 pub(crate) type ServerFailures = BTreeMap<ClusterId, ServerFailure>;

@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{RehearsedCluster, ServerFailure, ServerFailures};
-use crate::model::backup::Storage;
-use crate::model::cluster::{Cluster, ClusterId};
-use crate::model::incident::Action;
-use crate::model::server_id::ServerId;
-use crate::plan::selection::storages_in_use;
+use leeward_core::model::backup::Storage;
+use leeward_core::model::cluster::{Cluster, ClusterId};
+use leeward_core::model::incident::Action;
+use leeward_core::model::server_id::ServerId;
+use leeward_core::plan::selection::storages_in_use;
 use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::recovery::selection::selected::SelectedCluster;
 use crate::workflow::recovery::selection::target::rank_targets;
@@ -16,7 +16,7 @@ use crate::workflow::recovery::selection::target::rank_targets;
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct AssumedOutage {
     server: ServerId,
-    pub target: String,
+    pub(crate) target: String,
     /// `None` for volumes. Clusters can define different targets under one name.
     target_server: Option<ServerId>,
 }

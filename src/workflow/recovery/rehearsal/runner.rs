@@ -5,14 +5,14 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 
-use crate::errors::to_failure;
-use crate::failure::Failure;
-use crate::git::Tree;
-use crate::model::cluster::{Cluster, ClusterId};
-use crate::model::finding::Level;
-use crate::model::path::RepoPath;
-use crate::plan::{self, Plan};
-use crate::readiness::{ProvenRecovery, RehearsalError};
+use leeward_adapters::errors::to_failure;
+use leeward_core::failure::Failure;
+use leeward_adapters::git::Tree;
+use leeward_core::model::cluster::{Cluster, ClusterId};
+use leeward_core::model::finding::Level;
+use leeward_core::model::path::RepoPath;
+use leeward_core::plan::{self, Plan};
+use leeward_core::readiness::{ProvenRecovery, RehearsalError};
 use crate::state::sites::Observations;
 use crate::state::source_proof::Provenances;
 use crate::workflow::recovery::base::PlanContext;
@@ -30,13 +30,13 @@ use crate::workflow::recovery::selection::selected::SelectedCluster;
 type Outcomes = BTreeMap<ClusterId, Result<ProvenRecovery, RehearsalError>>;
 
 pub(super) struct OutageRunner<'a> {
-    pub state: &'a PlanContext<'a>,
-    pub tree: &'a Tree<'a>,
-    pub observations: &'a Arc<Observations>,
-    pub provenances: &'a Provenances,
+    pub(crate) state: &'a PlanContext<'a>,
+    pub(crate) tree: &'a Tree<'a>,
+    pub(crate) observations: &'a Arc<Observations>,
+    pub(crate) provenances: &'a Provenances,
     /// The clusters that stay as they are, for the checks of conflicts.
-    pub others: Vec<Cluster>,
-    pub now: Timestamp,
+    pub(crate) others: Vec<Cluster>,
+    pub(crate) now: Timestamp,
 }
 
 impl OutageRunner<'_> {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::model::finding::ids;
+use leeward_core::model::finding::ids;
 use crate::state::unread::UnreadSource;
 use crate::workflow::recovery::base::PlanContext;
 

@@ -6,12 +6,12 @@ use std::collections::BTreeSet;
 use super::incident::{known_action, target_action};
 use super::requested_incident::RequestedIncident;
 use super::selected::SelectedCluster;
-use crate::failure::refused;
-use crate::lifecycle::BufferLinks;
-use crate::model::cluster::ClusterId;
-use crate::model::incident::{Action, Incident, Stage};
+use leeward_core::failure::refused;
+use leeward_core::lifecycle::BufferLinks;
+use leeward_core::model::cluster::ClusterId;
+use leeward_core::model::incident::{Action, Incident, Stage};
 use crate::state::incidents::read_unmerged_records;
-use crate::suggestion::{Flag, Hint};
+use leeward_core::suggestion::{Flag, Hint};
 use crate::workflow::recovery::base::PlanContext;
 
 /// Replaces the id of a buffer with that of the failover after it, or the other way round, if the

@@ -11,15 +11,15 @@ use anyhow::Context as _;
 use super::outage::{find_named_outage, infer_outage};
 use super::selected::{ClusterSelection, SelectedCluster};
 use super::unmanaged::{live_plan_command, mention_unmanaged, refuse_unmanaged, unreadable_suffix};
-use crate::errors::to_failure;
-use crate::failure::{Failure, refused};
-use crate::model::cluster::{Cluster, ClusterId};
-use crate::model::finding::{Finding, ids};
-use crate::model::incident::Stage;
-use crate::plan::selection::{Outage, resolve_storage_name};
+use leeward_adapters::errors::to_failure;
+use leeward_core::failure::{Failure, refused};
+use leeward_core::model::cluster::{Cluster, ClusterId};
+use leeward_core::model::finding::{Finding, ids};
+use leeward_core::model::incident::Stage;
+use leeward_core::plan::selection::{Outage, resolve_storage_name};
 use crate::state::deployment::select_one_cluster;
 use crate::state::unread::UnreadSource;
-use crate::suggestion::{Flag, Hint};
+use leeward_core::suggestion::{Flag, Hint};
 use crate::workflow::recovery::base::PlanContext;
 
 pub(crate) fn select_clusters(state: &PlanContext) -> anyhow::Result<ClusterSelection> {

@@ -3,11 +3,11 @@
 
 use super::diagnosis::{SavedDiagnosis, names_cluster};
 use super::selected::SelectedCluster;
-use crate::model::cluster::ClusterId;
-use crate::model::finding::{Finding, ids};
-use crate::model::live::ErrorReason;
-use crate::plan::selection::{ComparedCluster, DiagnosedSubject, Support};
-use crate::plan::{ClusterReadiness, ReadinessSource};
+use leeward_core::model::cluster::ClusterId;
+use leeward_core::model::finding::{Finding, ids};
+use leeward_core::model::live::ErrorReason;
+use leeward_core::plan::selection::{ComparedCluster, DiagnosedSubject, Support};
+use leeward_core::plan::{ClusterReadiness, ReadinessSource};
 use crate::workflow::recovery::base::PlanContext;
 
 /// The findings of a diagnosis that show a failing binlog collector or a cluster that is not ready.

@@ -5,21 +5,21 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use crate::failure::{Failure, refused};
-use crate::model::backup::Storage;
-use crate::model::cluster::{Cluster, ClusterId};
-use crate::model::finding::Finding;
-use crate::model::incident::Action;
-use crate::model::repair::RepairSettings;
-use crate::model::selector::Selector;
-use crate::model::setting::SuggestedSetting;
-use crate::plan::selection::{Outage, Recommendation, diagnosis_command, is_host_of};
-use crate::redact::{redact_lines, redact_quoted};
-use crate::report::{ClockReport, DiagnosisFilter, DiagnosisReport, select_supporting};
-use crate::suggestion::SuggestedCommand;
+use leeward_core::failure::{Failure, refused};
+use leeward_core::model::backup::Storage;
+use leeward_core::model::cluster::{Cluster, ClusterId};
+use leeward_core::model::finding::Finding;
+use leeward_core::model::incident::Action;
+use leeward_core::model::repair::RepairSettings;
+use leeward_core::model::selector::Selector;
+use leeward_core::model::setting::SuggestedSetting;
+use leeward_core::plan::selection::{Outage, Recommendation, diagnosis_command, is_host_of};
+use leeward_core::redact::{redact_lines, redact_quoted};
+use leeward_core::report::{ClockReport, DiagnosisFilter, DiagnosisReport, select_supporting};
+use leeward_core::suggestion::SuggestedCommand;
 
 /// The diagnoses of one or more clusters, with secrets redacted.
-pub struct SavedDiagnosis {
+pub(crate) struct SavedDiagnosis {
     /// The first diagnosis that supports the recovery, with the subjects and clocks of all that do.
     pub(super) report: DiagnosisReport,
     /// Each diagnosis, and whether it supports the recovery.
@@ -40,17 +40,12 @@ fn redact_strings(value: &mut Value) {
 
 impl SavedDiagnosis {
     /// Returns the command that prints a diagnosis in the expected format.
-    pub fn source_command() -> SuggestedCommand {
+    pub(crate) fn source_command() -> SuggestedCommand {
         diagnosis_command()
     }
 
-    /// Parses the output of `diagnose --format json`.
-    pub fn parse(text: &str) -> Result<Self, Failure> {
-        Self::parse_for(text, DiagnosisFilter::default())
-    }
-
-    /// Like [`Self::parse`]. `filter` selects among the diagnoses of several clusters.
-    pub fn parse_for(text: &str, filter: DiagnosisFilter<'_>) -> Result<Self, Failure> {
+    /// Parses the output of `diagnose --format json`. `filter` selects among the diagnoses of several clusters.
+    pub(crate) fn parse(text: &str, filter: DiagnosisFilter<'_>) -> Result<Self, Failure> {
         let mut value: Value = serde_json::from_str(text).map_err(|error| Self::invalid(&error))?;
         let is_list = value["kind"] == "DiagnosisList";
         if !(is_list || value["kind"] == "Diagnosis") || value["version"] != 1 {
@@ -71,7 +66,7 @@ impl SavedDiagnosis {
     }
 
     /// Combines the diagnoses of several clusters, as if they had been saved as a list.
-    pub fn from_reports<'a>(
+    pub(crate) fn from_reports<'a>(
         reports: impl IntoIterator<Item = &'a DiagnosisReport>,
         filter: DiagnosisFilter<'_>,
     ) -> Result<Self, Failure> {
@@ -209,7 +204,7 @@ impl SavedDiagnosis {
     }
 
     /// Returns the setting that the diagnosis blames. Its value is not validated.
-    pub fn suggested_setting(&self) -> Option<&SuggestedSetting> {
+    pub(crate) fn suggested_setting(&self) -> Option<&SuggestedSetting> {
         self.report.repair.as_ref()
     }
 

@@ -12,21 +12,21 @@ use super::diagnosed_clusters::check_diagnosis_subject;
 use super::diagnosis::SavedDiagnosis;
 use super::repair::{find_open_repair, resolve_settings};
 use super::selected::SelectedCluster;
-use crate::failure::{Failure, refused, usage};
-use crate::model::cluster::{Cluster, ClusterId};
-use crate::model::finding::Finding;
-use crate::model::incident::{Action, Incident, IncidentCause, IncidentCluster, Stage};
-use crate::model::name::IncidentId;
-use crate::model::repair::RepairSettings;
-use crate::model::server_id::ServerId;
-use crate::model::target::Target;
-use crate::model::target_entry::TargetType;
-use crate::plan::selection::describe_open_incidents;
-use crate::plan::{generate_incident_id, needs_new_incident};
-use crate::redact::sanitize_line;
-use crate::report::ClockReport;
+use leeward_core::failure::{Failure, refused, usage};
+use leeward_core::model::cluster::{Cluster, ClusterId};
+use leeward_core::model::finding::Finding;
+use leeward_core::model::incident::{Action, Incident, IncidentCause, IncidentCluster, Stage};
+use leeward_core::model::name::IncidentId;
+use leeward_core::model::repair::RepairSettings;
+use leeward_core::model::server_id::ServerId;
+use leeward_core::model::target::Target;
+use leeward_core::model::target_entry::TargetType;
+use leeward_core::plan::selection::describe_open_incidents;
+use leeward_core::plan::{generate_incident_id, needs_new_incident};
+use leeward_core::redact::sanitize_line;
+use leeward_core::report::ClockReport;
 use crate::state::incidents::branch_name;
-use crate::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand};
+use leeward_core::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand};
 use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::recovery::overlay::ineffective::find_proposed_repairs;
 use crate::workflow::recovery::request::{IncidentOptions, RecoveryRequest};
@@ -34,20 +34,20 @@ use crate::workflow::recovery::request::{IncidentOptions, RecoveryRequest};
 /// The incident of this run.
 #[derive(Debug, Clone)]
 pub(crate) struct ResolvedIncident {
-    pub id: IncidentId,
-    pub action: Action,
-    pub stage: Stage,
+    pub(crate) id: IncidentId,
+    pub(crate) action: Action,
+    pub(crate) stage: Stage,
     /// In RFC 3339 format.
-    pub opened_at: String,
-    pub cause: IncidentCause,
+    pub(crate) opened_at: String,
+    pub(crate) cause: IncidentCause,
     /// For stage protect of a repair, the requested values.
-    pub settings: RepairSettings,
+    pub(crate) settings: RepairSettings,
     /// The deadlines from the diagnosis, if there is one.
-    pub clock: Vec<ClockReport>,
+    pub(crate) clock: Vec<ClockReport>,
     /// Findings about incidents that were open before this run.
-    pub findings: Vec<Finding>,
+    pub(crate) findings: Vec<Finding>,
     /// Every open incident, in the base or on a branch.
-    pub open_incidents: Vec<Incident>,
+    pub(crate) open_incidents: Vec<Incident>,
 }
 
 /// Finds the open incident that this run continues, or starts a new one. `selected` is never empty.

@@ -6,15 +6,15 @@ use std::collections::BTreeSet;
 use super::incident::{no_merged_incident_error, target_action};
 use super::undecided::{MissingOption, PossibleAnswer, Question};
 use super::unmanaged::mention_unmanaged;
-use crate::failure::{Failure, usage};
-use crate::lifecycle::has_resume_stage;
-use crate::model::cluster::{Cluster, ClusterId};
-use crate::model::incident::{Incident, Stage};
-use crate::model::placement::prefer_contexts;
-use crate::plan::selection::{
+use leeward_core::failure::{Failure, usage};
+use leeward_core::lifecycle::has_resume_stage;
+use leeward_core::model::cluster::{Cluster, ClusterId};
+use leeward_core::model::incident::{Incident, Stage};
+use leeward_core::model::placement::prefer_contexts;
+use leeward_core::plan::selection::{
     EndpointUsage, Outage, candidate_endpoints, list_cluster_ids, no_storage_error,
 };
-use crate::suggestion::{Arguments, Flag, Subcommand, SuggestedCommand, placeholder};
+use leeward_core::suggestion::{Arguments, Flag, Subcommand, SuggestedCommand, placeholder};
 use crate::workflow::recovery::base::PlanContext;
 
 /// Returns the outage of the storage that the user has named. If the name stands for several servers,

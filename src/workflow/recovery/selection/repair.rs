@@ -3,15 +3,15 @@
 use std::collections::BTreeSet;
 
 use super::selected::{ClusterSelection, SelectedCluster};
-use crate::failure::{Failure, refused, usage};
-use crate::model::backup::Storage;
-use crate::model::incident::{Action, Incident, Stage};
-use crate::model::location::canonical_endpoint;
-use crate::model::repair::RepairSettings;
-use crate::model::server_id::ServerId;
-use crate::model::setting::Setting;
-use crate::plan::{depends_on_bucket, would_change};
-use crate::suggestion::{Arguments, Flag, Hint};
+use leeward_core::failure::{Failure, refused, usage};
+use leeward_core::model::backup::Storage;
+use leeward_core::model::incident::{Action, Incident, Stage};
+use leeward_core::model::location::canonical_endpoint;
+use leeward_core::model::repair::RepairSettings;
+use leeward_core::model::server_id::ServerId;
+use leeward_core::model::setting::Setting;
+use leeward_core::plan::{depends_on_bucket, would_change};
+use leeward_core::suggestion::{Arguments, Flag, Hint};
 use crate::workflow::recovery::base::PlanContext;
 
 /// Leaves out the clusters that a repair does not concern, unless the user named them: those that

@@ -2,17 +2,17 @@
 
 use std::collections::BTreeSet;
 
-use crate::model::cluster::ClusterId;
+use leeward_core::model::cluster::ClusterId;
 
 /// The meaning of `--incident`.
 #[derive(Default)]
 pub(crate) struct RequestedIncident {
     /// The incident to open or continue. `None` leaves the choice to the other options.
-    pub id: Option<String>,
+    pub(crate) id: Option<String>,
     /// The clusters that `--incident` selects, if it names a different incident than `id`. That
     /// happens for a buffer and the failover after it.
-    pub clusters: Option<BTreeSet<ClusterId>>,
+    pub(crate) clusters: Option<BTreeSet<ClusterId>>,
     /// The storage that failed first, if `--incident` names a buffer and the run fails over from
     /// that buffer to S3.
-    pub storage: Option<String>,
+    pub(crate) storage: Option<String>,
 }

@@ -3,21 +3,21 @@
 //! On a terminal, the user picks an answer and the command runs again. Otherwise one error lists
 //! all missing options.
 
-use crate::failure::{Failure, usage};
-use crate::plan::selection::RankedTarget;
-use crate::suggestion::{Arguments, Flag};
+use leeward_core::failure::{Failure, usage};
+use leeward_core::plan::selection::RankedTarget;
+use leeward_core::suggestion::{Arguments, Flag};
 use crate::workflow::recovery::request::RecoveryRequest;
 
 /// The option of the request that an answer sets.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum MissingOption {
+pub(crate) enum MissingOption {
     Storage,
     Target,
     VolumeSize,
 }
 
 impl MissingOption {
-    pub fn prompt(self) -> &'static str {
+    pub(crate) fn prompt(self) -> &'static str {
         match self {
             Self::Storage => "Which storage failed?",
             Self::Target | Self::VolumeSize => "Where should the backups go?",
@@ -34,10 +34,10 @@ impl MissingOption {
 }
 
 #[derive(Debug, Clone)]
-pub struct Question {
-    pub option: MissingOption,
+pub(crate) struct Question {
+    pub(crate) option: MissingOption,
     /// The values found in Git, the most likely one first. May be empty.
-    pub answers: Vec<PossibleAnswer>,
+    pub(crate) answers: Vec<PossibleAnswer>,
     /// The reason why the option cannot be inferred.
     pub(crate) reason: String,
     /// Flags that would answer the question.
@@ -46,9 +46,9 @@ pub struct Question {
 
 /// A value that the user can choose for an option that the request omits.
 #[derive(Debug, Clone)]
-pub struct PossibleAnswer {
-    pub value: String,
-    pub description: String,
+pub(crate) struct PossibleAnswer {
+    pub(crate) value: String,
+    pub(crate) description: String,
 }
 
 impl PossibleAnswer {
@@ -63,11 +63,11 @@ impl PossibleAnswer {
 /// The error of a run with open questions.
 #[derive(Debug, thiserror::Error)]
 #[error("{failure}")]
-pub struct Undecided {
+pub(crate) struct Undecided {
     #[source]
     failure: Failure,
     /// Never empty.
-    pub questions: Vec<Question>,
+    pub(crate) questions: Vec<Question>,
 }
 
 impl Undecided {

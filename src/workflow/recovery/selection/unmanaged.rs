@@ -3,12 +3,12 @@
 
 use std::collections::BTreeSet;
 
-use crate::discovery::UnmanagedCluster;
-use crate::failure::{Failure, refused};
-use crate::model::config::Config;
-use crate::model::finding::ids;
-use crate::plan::selection::list_unmanaged;
-use crate::suggestion::{ArgumentValue, Flag, Hint, SuggestedCommand};
+use leeward_core::discovery::UnmanagedCluster;
+use leeward_core::failure::{Failure, refused};
+use leeward_core::model::config::Config;
+use leeward_core::model::finding::ids;
+use leeward_core::plan::selection::list_unmanaged;
+use leeward_core::suggestion::{ArgumentValue, Flag, Hint, SuggestedCommand};
 use crate::workflow::recovery::base::PlanContext;
 
 const WITHOUT_CONTEXT: &str =

@@ -7,14 +7,14 @@ use jiff::Timestamp;
 
 use super::CheckOptions;
 use super::objects::{ObjectReader, name_object};
-use crate::integrity::{
+use leeward_core::integrity::{
     Audit, BackupPosition, ChunkDownload, ChunkVerifier, Completeness, Continuity, Depth,
     DownloadResult, FormatError, MAX_METADATA_BYTES, MetadataFile, Recoverer, ReplayObstacle,
     RestoreVersions, StoredBackup, Unchecked, VerifiedChunk, backup_start_time,
 };
-use crate::model::live::{ErrorReason, RequestError};
-use crate::model::observed::BackupObject;
-use crate::s3::{Bucket, ObjectSink};
+use leeward_core::model::live::{ErrorReason, RequestError};
+use leeward_core::model::observed::BackupObject;
+use leeward_adapters::s3::{Bucket, ObjectSink};
 
 /// The result of reading one backup, before it is compared with binlogs.
 #[derive(Debug, Clone)]

@@ -8,16 +8,16 @@ use jiff::Timestamp;
 
 use super::versions::{read_cr_version, read_format, read_replay_restriction};
 use super::{BinlogFolder, CheckOptions, InspectedBackup, StorageKeys};
-use crate::advance::controller::Presence;
-use crate::drill::BackupEvidence;
-use crate::integrity::{Completeness, Continuity, Restorability, RestoreVersions};
-use crate::model::backup::Storage;
-use crate::model::live::{ErrorReason, RequestError};
-use crate::model::observed::BackupObject;
-use crate::preview::restore::BackupFormat;
-use crate::s3::{Bucket, TimeLimits};
+use leeward_core::advance::controller::Presence;
+use leeward_core::drill::BackupEvidence;
+use leeward_core::integrity::{Completeness, Continuity, Restorability, RestoreVersions};
+use leeward_core::model::backup::Storage;
+use leeward_core::model::live::{ErrorReason, RequestError};
+use leeward_core::model::observed::BackupObject;
+use leeward_core::preview::restore::BackupFormat;
+use leeward_adapters::s3::{Bucket, TimeLimits};
 use crate::state::sites::ClusterStorages;
-use crate::verify::BackupDestination;
+use leeward_core::verify::BackupDestination;
 
 /// The number of bytes whose download shows that a backup can be read.
 const SAMPLE_BYTES: usize = 1024;

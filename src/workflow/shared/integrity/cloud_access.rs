@@ -5,12 +5,12 @@
 
 use serde_json::{Value, json};
 
-use crate::kubernetes::ListRequest;
-use crate::model::backup::Storage;
-use crate::model::live::{ErrorReason, RequestError};
-use crate::model::object::{BACKUP_KIND, PXC_GROUP, PXC_KIND};
-use crate::model::observed::BackupObject;
-use crate::s3::{S3Credentials, S3Location, cloud_credentials};
+use leeward_adapters::kubernetes::ListRequest;
+use leeward_core::model::backup::Storage;
+use leeward_core::model::live::{ErrorReason, RequestError};
+use leeward_core::model::object::{BACKUP_KIND, PXC_GROUP, PXC_KIND};
+use leeward_core::model::observed::BackupObject;
+use leeward_adapters::s3::{S3Credentials, S3Location, cloud_credentials};
 use crate::state::sites::ClusterStorages;
 
 /// Returns whether the backup pods get their access to a storage from a role.

@@ -1,8 +1,8 @@
 //! Reads the lifecycle rules of the buckets that hold a cluster's backups and binlogs.
 
 use super::BackupChecker;
-use crate::integrity::{Expirations, ObjectLifetime, binlog_key_prefix};
-use crate::model::observed::BackupObject;
+use leeward_core::integrity::{Expirations, ObjectLifetime, binlog_key_prefix};
+use leeward_core::model::observed::BackupObject;
 use crate::state::sites::ClusterStorages;
 
 impl BackupChecker {

@@ -10,12 +10,12 @@ use jiff::Timestamp;
 use super::InspectedBackup;
 use super::binlog_listing::BinlogListing;
 use super::objects::name_object;
-use crate::integrity::{
+use leeward_core::integrity::{
     Binlog, BinlogComparison, GtidSet, MAX_GTID_SET_BYTES, Recoverer, StoredBinlog, Unchecked,
     UploadTimes, binlog_key_prefix,
 };
-use crate::model::live::{ErrorReason, RequestError};
-use crate::s3::{Bucket, ListQuery};
+use leeward_core::model::live::{ErrorReason, RequestError};
+use leeward_adapters::s3::{Bucket, ListQuery};
 
 /// The number of GTID sets in the first batch. Each further batch is as large as all earlier ones
 /// together, which keeps the total work linear.

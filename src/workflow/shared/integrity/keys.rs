@@ -11,15 +11,15 @@ use jiff::Timestamp;
 use serde_json::Value;
 
 use super::cloud_access;
-use crate::kubernetes::{ReadDetail, ReadRequest};
-use crate::model::backup::Storage;
-use crate::model::live::{ErrorReason, ReadResult, RequestError};
-use crate::model::object::ObjectId;
-use crate::redact::Resolved;
-use crate::s3::{Bucket, S3Credentials, S3Location, StalledServers, TlsTrust, UnsupportedStorage};
+use leeward_adapters::kubernetes::{ReadDetail, ReadRequest};
+use leeward_core::model::backup::Storage;
+use leeward_core::model::live::{ErrorReason, ReadResult, RequestError};
+use leeward_core::model::object::ObjectId;
+use leeward_core::redact::Resolved;
+use leeward_adapters::s3::{Bucket, S3Credentials, S3Location, StalledServers, TlsTrust, UnsupportedStorage};
 use crate::state::files;
 use crate::state::sites::ClusterStorages;
-use crate::suggestion::{Flag, Hint};
+use leeward_core::suggestion::{Flag, Hint};
 
 /// Secrets by name. One that does not exist has an error with [`ErrorReason::Absent`].
 pub(crate) type StorageSecrets = BTreeMap<String, Result<Value, RequestError>>;

@@ -1,7 +1,7 @@
 //! Reads from S3 what `leeward_core::integrity` needs to decide whether a backup can be restored.
 //!
 //! [`BackupChecker`] does this for the Backups of a live cluster. Without a cluster,
-//! [`InspectedBackup`] and [`BinlogFolder`] work on a [`Bucket`](crate::s3::Bucket) directly.
+//! [`InspectedBackup`] and [`BinlogFolder`] work on a [`Bucket`](leeward_adapters::s3::Bucket) directly.
 
 mod backup;
 mod binlog_listing;
@@ -17,7 +17,7 @@ mod versions;
 
 use jiff::Timestamp;
 
-use crate::integrity::Depth;
+use leeward_core::integrity::Depth;
 
 pub(crate) use backup::InspectedBackup;
 pub(crate) use binlogs::BinlogFolder;

@@ -5,8 +5,8 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use super::BackupChecker;
-use crate::integrity::{CheckedBackup, CheckedBackups};
-use crate::model::observed::{BackupObject, BackupState};
+use leeward_core::integrity::{CheckedBackup, CheckedBackups};
+use leeward_core::model::observed::{BackupObject, BackupState};
 use crate::state::sites::ClusterStorages;
 
 impl BackupChecker {

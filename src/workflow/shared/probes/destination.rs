@@ -1,13 +1,13 @@
 //! Tests a destination without writing to it: its server, bucket and key, or its `StorageClass`.
 
 use super::Prober;
-use crate::errors::to_failure;
-use crate::model::backup::Storage;
-use crate::model::cluster::Cluster;
-use crate::model::finding::Finding;
-use crate::model::live::ErrorReason;
-use crate::plan::destination::Destination;
-use crate::readiness::{
+use leeward_adapters::errors::to_failure;
+use leeward_core::model::backup::Storage;
+use leeward_core::model::cluster::Cluster;
+use leeward_core::model::finding::Finding;
+use leeward_core::model::live::ErrorReason;
+use leeward_core::plan::destination::Destination;
+use leeward_core::readiness::{
     judge_target, judge_volume_target, unchecked_target, untested_target, worst_target_result,
 };
 use crate::state::Sites;

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
-use crate::model::backup::Storage;
-use crate::threads::parallel;
+use leeward_core::model::backup::Storage;
+use leeward_adapters::threads::parallel;
 
 /// The most servers that are waited for at the same time.
 const MAX_SERVERS: usize = 64;

@@ -1,6 +1,6 @@
 //! Reads the `StorageClasses` of a site, which stand in for a probe of a target with volumes.
 
-use crate::kubernetes::{KubeClient, ListRequest, ListResult};
+use leeward_adapters::kubernetes::{KubeClient, ListRequest, ListResult};
 
 pub(crate) fn list_storage_classes(client: &KubeClient) -> ListResult {
     client.list(&ListRequest {

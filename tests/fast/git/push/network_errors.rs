@@ -6,7 +6,7 @@
 
 use std::time::{Duration, Instant};
 
-use leeward::git::PushOutcome;
+use leeward_adapters::git::PushOutcome;
 
 use crate::support::git_adapter::fixture::{BRANCH, TestRepoExt as _, now};
 use crate::support::git_adapter::push_server::ServerAction;

@@ -1,7 +1,7 @@
 //! Tests pushes that the server rejects. leeward quotes the server, classifies the reason and gives
 //! a matching hint. A push from a shallow clone is rejected only if the server lacks its history.
 
-use leeward::git::{PushDestination, PushOutcome, PushRejection};
+use leeward_adapters::git::{PushDestination, PushOutcome, PushRejection};
 
 use crate::support::git_adapter::fixture::{BRANCH, TestRepoExt as _, changes_with_overlay, now};
 use crate::support::git_adapter::push_setup::{

@@ -3,8 +3,8 @@
 //! `publish(text)` fetches, commits a proposal whose overlay file contains `text`, and pushes it to
 //! `BRANCH`. `assert_fails` takes the kind of error, its hint, and parts of its message.
 
-use leeward::failure::FailureKind;
-use leeward::git::{PushDestination, PushOutcome};
+use leeward_core::failure::FailureKind;
+use leeward_adapters::git::{PushDestination, PushOutcome};
 
 use crate::support::git_adapter::fixture::{
     BRANCH, MESSAGE, TestRepoExt as _, assert_fails, changes_with_overlay, now, sample_repo,
@@ -300,7 +300,7 @@ fn publishes_from_a_bare_clone_a_linked_work_tree_and_a_clone_of_one_branch() {
     let result = remote.publish(&proposal_destination(), |_| {
         let base = repo.base(Some("main"))?.commit;
         let changes = changes_with_overlay("three\n");
-        let request = leeward::git::CommitRequest {
+        let request = leeward_adapters::git::CommitRequest {
             base: &base,
             branch: BRANCH,
             changes: &changes,
@@ -311,7 +311,7 @@ fn publishes_from_a_bare_clone_a_linked_work_tree_and_a_clone_of_one_branch() {
             repo.prepare(&request)?,
             MESSAGE,
             now(),
-            leeward::git::Signing::Never,
+            leeward_adapters::git::Signing::Never,
         )?;
 
         Ok(Some(candidate_without_inputs(commit)))

@@ -5,7 +5,7 @@
 
 use std::fmt::Write as _;
 
-use leeward::git::PushOutcome;
+use leeward_adapters::git::PushOutcome;
 
 use crate::support::git_adapter::fixture::{BRANCH, KUSTOMIZATION, OVERLAY, TestRepoExt as _};
 use crate::support::git_adapter::push_setup::{

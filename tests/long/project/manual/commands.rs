@@ -2,9 +2,7 @@
 
 use std::process::Command;
 
-use clap::CommandFactory as _;
 use clap::error::ErrorKind;
-use leeward::cli::CommandLine;
 use regex::Regex;
 
 use super::{assert_no_problems, pages, project_path, read};
@@ -40,7 +38,7 @@ fn leeward_commands(script: &str) -> Vec<Vec<String>> {
 }
 
 fn parse_error(words: &[String]) -> Option<clap::Error> {
-    let error = CommandLine::parse_args(words.iter().map(std::ffi::OsString::from)).err()?;
+    let error = leeward::validate_arguments(words.iter().map(std::ffi::OsString::from)).err()?;
     // The parser also returns the help and the version as errors.
     error.use_stderr().then_some(error)
 }
@@ -66,7 +64,7 @@ fn every_command_in_a_code_block_parses() {
 /// A sentence may leave out the program's name, required flags, and the value of the last flag.
 #[test]
 fn every_command_in_a_sentence_parses_as_far_as_it_goes() {
-    let program = CommandLine::command();
+    let program = leeward::command_definition();
     let with_program_name = |span: String| match span.split_once(" --") {
         Some((name, _)) if program.find_subcommand(name).is_some() => format!("leeward {span}"),
         _ => span,
@@ -93,7 +91,7 @@ fn is_incomplete(error: &clap::Error) -> bool {
 
 #[test]
 fn every_flag_in_a_sentence_exists() {
-    let mut program = CommandLine::command();
+    let mut program = leeward::command_definition();
     program.build();
     let flags: Vec<String> = program
         .get_subcommands()

@@ -1,7 +1,7 @@
 //! Marks the objects of a site as Flux does when it applies a commit.
 
 use jiff::Timestamp;
-use leeward::model::yaml;
+use leeward_core::model::yaml;
 use serde_json::{Value, json};
 
 use crate::support::advance::site::Site;

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use jiff::Timestamp;
-use leeward::forge::ForgeKind;
+use leeward_adapters::forge::ForgeKind;
 use regex::Regex;
 use serde_json::{Value, json};
 

@@ -1,6 +1,6 @@
 //! The method and path of common API requests on each forge, such as `GET /api/v3/user`.
 
-use leeward::forge::ForgeKind;
+use leeward_adapters::forge::ForgeKind;
 
 /// Returns the path of the only project: owner and repository, or on GitLab group, subgroup and
 /// repository.

@@ -10,11 +10,9 @@ use crate::model::duration::format_time;
 use crate::model::observed::BackupObject;
 
 /// The reason why a Backup goes, or the reason why it stays.
-#[doc(hidden)]
 pub type Verdict = Result<Release, Hold>;
 
 /// What may be deleted of one cluster.
-#[doc(hidden)]
 #[derive(Debug, Clone, Default)]
 pub struct DeletionPlan {
     /// The candidates, oldest first.
@@ -30,7 +28,6 @@ pub struct DeletionPlan {
 }
 
 /// The reason why a Backup may be deleted.
-#[doc(hidden)]
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Release {
     Failed,
@@ -45,7 +42,6 @@ pub enum Release {
 }
 
 /// The reason why a Backup stays.
-#[doc(hidden)]
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Hold {
     Unfinished,
@@ -75,7 +71,6 @@ pub enum Hold {
 }
 
 /// When retention would delete a Backup, if every scheduled backup succeeds.
-#[doc(hidden)]
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Expiry {
     Due,

@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::model::incident::{Incident, Stage};
 
 /// The default value stands for a cluster without incidents, or outside a repository.
-#[doc(hidden)]
 #[derive(Debug, Clone, Default)]
 pub struct IncidentFacts {
     /// The name of each renamed schedule before any incident, by its name during one.

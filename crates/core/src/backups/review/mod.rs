@@ -28,7 +28,6 @@ pub use incidents::IncidentFacts;
 pub(crate) const ALL_BACKUPS: &str = "all";
 
 /// The facts that decide which Backups of one cluster may be deleted.
-#[doc(hidden)]
 #[derive(Clone, Copy)]
 pub struct DeletionReview<'a> {
     pub namespace: &'a str,

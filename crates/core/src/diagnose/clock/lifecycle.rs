@@ -9,7 +9,6 @@ use crate::integrity::Expirations;
 
 impl RiskClock {
     /// Takes the expiries from the buckets, unless the user has stated a rule.
-    #[doc(hidden)]
     pub fn apply_expirations(&mut self, expirations: &Expirations) {
         let (None, Some(newest)) = (self.lifecycle, &self.newest_backup) else {
             return;

@@ -5,7 +5,6 @@ use crate::integrity::RestoreVersions;
 
 /// Like [`compute`], but ignores the operator's `latestRestorableTime` unless a restore is known to
 /// replay binlogs. The operator reports that time in either case.
-#[doc(hidden)]
 pub fn compute_for_versions(facts: &ClockFacts<'_>, versions: RestoreVersions) -> RiskClock {
     let (Some(live), Some(restriction)) = (&facts.live, versions.replay_restriction()) else {
         return compute(facts);

@@ -62,7 +62,6 @@ impl FailurePeriod {
     /// Returns whether failures with this `cause` put the storage in doubt. If the cause is
     /// unknown, at least one Backup must have failed. Backups that have merely not started or not
     /// ended say nothing about the storage.
-    #[doc(hidden)]
     pub fn may_concern_storage(&self, cause: Cause) -> bool {
         match cause.side() {
             Side::Storage | Side::Cluster => true,

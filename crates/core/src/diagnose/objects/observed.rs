@@ -124,7 +124,6 @@ pub struct Observed {
     /// The name of an unfinished restore of the cluster.
     pub running_restore: Option<String>,
     /// The newest Restore of the cluster, if it has failed and the data may be incomplete.
-    #[doc(hidden)]
     pub failed_restore: Option<Value>,
     /// The schedules with a due run for which no Backup was created.
     pub missed_runs: Vec<ScheduleClock>,
@@ -146,7 +145,6 @@ impl ClusterSnapshot {
 
     /// Returns a copy without the values that the cluster gets from Secrets. [`Self::mask`] keeps
     /// them, because probes need the addresses.
-    #[doc(hidden)]
     #[must_use]
     pub fn to_shareable(&self) -> Self {
         let mut snapshot = self.clone();
@@ -262,7 +260,6 @@ impl Observed {
     }
 
     /// Like [`Self::risk_clock_for`], with the version to use if the operator's pods show none.
-    #[doc(hidden)]
     pub fn risk_clock_with_operator(
         &self,
         backup_spec: &BackupSpec,

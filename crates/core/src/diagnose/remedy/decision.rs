@@ -128,10 +128,8 @@ pub enum NextStep {
     ReviewCommit(String),
     ListNetworkPolicies,
     /// Diagnose the output of a `kubectl` command.
-    #[doc(hidden)]
     Inspect(Inspection),
     /// Check the corrected Restore before it is merged.
-    #[doc(hidden)]
     PreviewRestore,
 }
 
@@ -208,7 +206,6 @@ pub fn decide(
 }
 
 /// Like [`decide`], with the versions that Git declares. Those of the live cluster take precedence.
-#[doc(hidden)]
 pub fn decide_with_versions(
     diagnosis: &Diagnosis,
     evidence: &Evidence,

@@ -17,7 +17,6 @@ impl Suspect {
     /// If the evidence shows which job failed, such as a backup or a restore, only the bugs of that
     /// job can match. Otherwise any bug can match, but a cited line counts only if its signature
     /// points to a bug by itself.
-    #[doc(hidden)]
     pub fn matching_bugs(&self) -> Vec<&'static KnownBug> {
         if self.cause == Cause::Healthy {
             return Vec::new();

@@ -10,7 +10,7 @@ use crate::discovery::read_error::UnreadableFile;
 use crate::discovery::rendering::read_text;
 use crate::discovery::scan::TreeScan;
 use crate::failure::{Failure, refused};
-use crate::kustomize::files::Entry;
+use leeward_kustomize::files::Entry;
 use crate::model::json_fields::{items, non_empty};
 use crate::model::path::RepoPath;
 use crate::model::revision::Revision;

@@ -17,7 +17,6 @@ use crate::model::object::{Object, ObjectId};
 /// An `ApplicationSet` with an Application that Git does not settle.
 ///
 /// If it is equal in two revisions, it generates the same Applications in both.
-#[doc(hidden)]
 #[derive(Debug, Clone, PartialEq)]
 pub struct UnsettledSet {
     set: Object,
@@ -93,7 +92,6 @@ impl UnsettledSet {
 }
 
 /// The Applications that were read from API servers, each with its set as Git declares it.
-#[doc(hidden)]
 #[derive(Debug, Clone, Default)]
 pub struct LiveApplications {
     by_set: Vec<(Object, Vec<Object>)>,

@@ -9,7 +9,7 @@ use std::ops::Bound;
 use globset::{GlobBuilder, GlobMatcher};
 use serde_json::Value;
 
-use crate::kustomize::files::Entry;
+use leeward_kustomize::files::Entry;
 use crate::model::json_fields::items;
 
 /// The characters that make a pattern more than a literal path.

@@ -3,7 +3,7 @@
 use serde_json::json;
 
 use super::*;
-use crate::kustomize::files::{Entry, Memory};
+use leeward_kustomize::files::{Entry, Memory};
 use crate::model::yaml;
 
 const THIS_REPOSITORY: &str = "here";

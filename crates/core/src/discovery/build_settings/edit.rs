@@ -2,7 +2,7 @@
 
 use serde_json::{Map, Value, json};
 
-use crate::kustomize::files::Files;
+use leeward_kustomize::files::Files;
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
 use crate::model::yaml;

@@ -18,7 +18,7 @@ use serde_json::{Map, Value, json};
 
 use super::kustomization::{self, DEFAULT_FILE_NAME, Kustomization};
 use super::{Controller, Owner, Root, list_local_inputs, read_build_input};
-use crate::kustomize::files::{Files, Patched};
+use leeward_kustomize::files::{Files, Patched};
 use crate::model::path::RepoPath;
 
 pub(crate) use argo::is_evaluated as is_evaluated_argo_option;
@@ -26,7 +26,6 @@ pub(crate) use flux::BUILD_FIELDS as FLUX_BUILD_FIELDS;
 pub use settings::BuildSettings;
 
 /// A tree in which a kustomization has the settings of an owner.
-#[doc(hidden)]
 pub struct PreparedBuild<'a> {
     pub files: Patched<'a>,
     /// The folder to build.

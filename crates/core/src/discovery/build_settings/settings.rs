@@ -7,7 +7,6 @@ use crate::model::path::RepoPath;
 
 /// The build settings, such as patches, of a Flux Kustomization or of one source of an Argo CD
 /// Application.
-#[doc(hidden)]
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct BuildSettings {
     /// The folder that the owner deploys. Components are relative to it.

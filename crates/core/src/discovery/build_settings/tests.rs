@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::discovery::{argo, flux};
-use crate::kustomize::files::Memory;
+use leeward_kustomize::files::Memory;
 
 fn path(text: &str) -> RepoPath {
     RepoPath::parse(text).unwrap()

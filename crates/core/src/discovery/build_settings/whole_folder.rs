@@ -14,7 +14,7 @@ use crate::discovery::kustomization::{DEFAULT_FILE_NAME, Kustomization, find_in_
 use crate::discovery::manifest_file::extension;
 use crate::discovery::source_ignore::is_ignored_by_default;
 use crate::discovery::{Root, read_build_input};
-use crate::kustomize::files::{Entry, Files};
+use leeward_kustomize::files::{Entry, Files};
 use crate::model::path::RepoPath;
 
 /// The folder, which exists only in memory, that lists and marks the other parts.

@@ -10,7 +10,7 @@ use super::release::Release;
 use crate::discovery::classify::helm_markers::PXC_CHART;
 use crate::discovery::rendering::read_text;
 use crate::discovery::scan::{TreeScan, has_yaml_or_json_name};
-use crate::kustomize::files::Entry;
+use leeward_kustomize::files::Entry;
 use crate::model::json_fields::{items, text_field};
 use crate::model::path::RepoPath;
 

@@ -18,7 +18,7 @@ use crate::discovery::rendering::{
 };
 use crate::discovery::scan::TreeScan;
 use crate::discovery::{kustomization, list_local_inputs};
-use crate::kustomize::Cache;
+use leeward_kustomize::Cache;
 use crate::model::json_fields::items;
 use crate::model::object::Object;
 use crate::model::path::RepoPath;

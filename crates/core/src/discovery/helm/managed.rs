@@ -20,7 +20,7 @@ use crate::discovery::classify::helm_markers::PXC_CHART;
 use crate::discovery::plain::applies_plain_file;
 use crate::discovery::read_error::{UnreadableFile, decode, is_template};
 use crate::failure::Failure;
-use crate::kustomize::encoding;
+use leeward_kustomize::encoding;
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::finding::{Finding, ids};
 use crate::model::helm::values::merge_layers;

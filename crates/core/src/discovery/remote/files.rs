@@ -7,8 +7,8 @@ use super::{RemoteAddress, VENDOR_HINT, list_remote_addresses};
 use crate::discovery::build_inputs::list_local_inputs;
 use crate::discovery::resolve::read_build_input;
 use crate::failure::{Failure, refused};
-use crate::kustomize::Limits;
-use crate::kustomize::files::{Entry, Files};
+use leeward_kustomize::Limits;
+use leeward_kustomize::files::{Entry, Files};
 use crate::model::path::RepoPath;
 use crate::model::url::without_user;
 

@@ -14,7 +14,7 @@ use super::{
 };
 use crate::discovery::build_inputs::list_local_inputs;
 use crate::failure::{Failure, refused};
-use crate::kustomize::files::{Entry, Files, Patched, ReadError};
+use leeward_kustomize::files::{Entry, Files, Patched, ReadError};
 use crate::model::path::RepoPath;
 
 /// The number of remote bases that may include each other in turn.

@@ -8,8 +8,8 @@ use super::RemoteAddress;
 use crate::discovery::build_inputs::{FOLDER_FIELDS, expects_file};
 use crate::discovery::kustomization::KUSTOMIZATION_FILE_NAMES;
 use crate::discovery::resolve::{PathKind, read_build_input, resolve};
-use crate::kustomize::encoding;
-use crate::kustomize::files::Files;
+use leeward_kustomize::encoding;
+use leeward_kustomize::files::Files;
 use crate::model::path::RepoPath;
 use crate::model::yaml;
 

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use super::{RemoteAddress, RemoteFiles, RemoteSource, localize};
 use crate::discovery::{IndexedTree, Inventory};
 use crate::failure::{Failure, external};
-use crate::kustomize::{Cache, Entry, Memory, Options, build};
+use leeward_kustomize::{Cache, Entry, Memory, Options, build};
 use crate::model::path::RepoPath;
 
 const CLUSTER: &str = "{apiVersion: pxc.percona.com/v1, kind: PerconaXtraDBCluster, \

@@ -11,7 +11,7 @@ use regex::Regex;
 use serde_json::Value;
 
 use super::documents;
-use crate::kustomize::files::Entry;
+use leeward_kustomize::files::Entry;
 use crate::model::json_fields::{items, strings};
 use crate::model::path::RepoPath;
 use arguments::{Arguments, program_name};

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::discovery::classify::Tool;
-use crate::kustomize::files::Entry;
+use leeward_kustomize::files::Entry;
 use crate::model::path::RepoPath;
 
 /// Parts of the expansions that usually stand for the script's folder or one above it.

@@ -10,8 +10,8 @@ use super::tree::SecretTree;
 use crate::discovery::kustomization::{self, Kustomization};
 use crate::discovery::{Owner, Root, documents, list_local_inputs, scan};
 use crate::failure::Failure;
-use crate::kustomize::encoding::likely_text;
-use crate::kustomize::files::{Entry, Files};
+use leeward_kustomize::encoding::likely_text;
+use leeward_kustomize::files::{Entry, Files};
 use crate::model::argo::argo_sources;
 use crate::model::cluster::ClusterId;
 use crate::model::flux::PATCH_FIELDS;
@@ -414,8 +414,8 @@ fn collect_names(value: &Value) -> Vec<String> {
 mod tests {
     use super::*;
 
-    use crate::kustomize::Memory;
-    use crate::kustomize::files::ReadError;
+    use leeward_kustomize::Memory;
+    use leeward_kustomize::files::ReadError;
 
     /// A tree whose files are listed, but cannot be read.
     struct Unreadable(Memory);

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::discovery::Root;
-use crate::kustomize::files::{Entry, Files};
+use leeward_kustomize::files::{Entry, Files};
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::object::Object;
 

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::discovery::rendering::parse_objects;
-use crate::kustomize::{self, Cache, Options};
+use leeward_kustomize::{Cache, Options};
 use crate::model::cluster::ClusterId;
 
 const CREDENTIALS: &str = "AWS_ACCESS_KEY_ID=id\nAWS_SECRET_ACCESS_KEY=sesame\n";
@@ -24,7 +24,7 @@ fn find_secret(overlay_env_file: &str) -> SecretLookup {
         ),
     ]);
     let build = |root: &Root| {
-        let built = kustomize::build(
+        let built = leeward_kustomize::build(
             &repo,
             root.path.as_str(),
             &Options::default(),

@@ -77,7 +77,6 @@ pub struct Delivery {
     /// A manual step, or the reason why there are no commands.
     pub note: Option<String>,
     /// Set if leeward can do the work of the commands itself.
-    #[doc(hidden)]
     #[serde(skip)]
     pub encryption: Option<Encryption>,
 }

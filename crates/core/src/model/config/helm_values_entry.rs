@@ -35,7 +35,6 @@ pub struct HelmValuesEntry {
 }
 
 impl HelmValuesEntry {
-    #[doc(hidden)]
     pub fn new(file: &RepoPath, release: &str, namespace: &str) -> Self {
         Self {
             file: file.to_string(),
@@ -53,7 +52,6 @@ impl HelmValuesEntry {
         Self::new(file, release, namespace)
     }
 
-    #[doc(hidden)]
     pub fn validate(&self) -> Result<(), Failure> {
         for path in self.inherits.iter().chain([&self.file]) {
             RepoPath::parse(path)?;

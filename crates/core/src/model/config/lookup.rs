@@ -56,7 +56,6 @@ impl Config {
     }
 
     /// Returns every context that the file names.
-    #[doc(hidden)]
     pub fn list_contexts(&self) -> BTreeSet<&str> {
         let own = self.clusters.values().map(|entry| &entry.context);
         let all = own.chain([&self.context]);

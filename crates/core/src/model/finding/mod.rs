@@ -1,6 +1,5 @@
 //! Findings: the refusals, warnings and notes that safety checks produce.
 
-#[doc(hidden)]
 pub mod ids;
 
 use serde::Serialize;

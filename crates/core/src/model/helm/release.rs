@@ -52,7 +52,6 @@ pub struct Release {
 
 impl Release {
     /// Returns whether the chart's defaults are certain, which needs its version and all values.
-    #[doc(hidden)]
     pub fn has_known_defaults(&self) -> bool {
         self.chart_version.has_known_minor() && self.unread.is_empty()
     }

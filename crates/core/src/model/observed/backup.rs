@@ -35,10 +35,8 @@ pub(crate) const PROBE_PURPOSE: &str = "probe";
 pub const STORAGE_FAILED_ANNOTATION: &str = "leeward/storage-failed-at";
 /// The annotation with the times of the passed probes that count towards a failback, separated by
 /// commas.
-#[doc(hidden)]
 pub const STORAGE_PASSED_ANNOTATION: &str = "leeward/storage-passed-at";
 /// The annotation with the time since which the Backup's cluster has not been protected.
-#[doc(hidden)]
 pub const UNPROTECTED_ANNOTATION: &str = "leeward/unprotected-since";
 
 #[derive(Debug, Clone, PartialEq)]
@@ -58,7 +56,6 @@ pub struct BackupObject {
     /// The value of [`STORAGE_FAILED_ANNOTATION`].
     pub storage_failed_at: Option<Timestamp>,
     /// The valid times in [`STORAGE_PASSED_ANNOTATION`].
-    #[doc(hidden)]
     pub storage_passed_at: Vec<Timestamp>,
     pub state: BackupState,
     /// `status.error`. The operator leaves it empty when a Job fails
@@ -80,7 +77,6 @@ pub struct BackupObject {
     /// `status.verifyTLS`.
     pub verifies_tls: Option<bool>,
     /// The size in `status.pvc`, which exists from operator 1.19 on.
-    #[doc(hidden)]
     pub volume_size: Option<String>,
 }
 
@@ -131,7 +127,6 @@ impl fmt::Display for BackupState {
 
 impl BackupObject {
     /// Returns when the backup ended, or when it was created if its status has no time.
-    #[doc(hidden)]
     pub fn ended_at(&self) -> Option<Timestamp> {
         self.completed_at.or(self.meta.created_at)
     }
@@ -212,7 +207,6 @@ impl BackupObject {
     }
 
     /// Returns whether its data is on a volume of its own.
-    #[doc(hidden)]
     pub fn is_on_volume(&self) -> bool {
         self.destination.starts_with("pvc/")
     }
@@ -288,7 +282,6 @@ impl BackupObject {
     }
 
     /// Returns whether its Job is making attempts. Between two pods, the state can be `Starting`.
-    #[doc(hidden)]
     pub fn has_active_job(&self) -> bool {
         matches!(self.state, BackupState::Starting | BackupState::Running)
     }

@@ -46,7 +46,6 @@ impl ClusterState {
     }
 
     /// Returns `spec.crVersion`, if it is valid.
-    #[doc(hidden)]
     pub fn version(&self) -> Option<Version> {
         Version::parse(&self.cr_version).ok()
     }
@@ -62,7 +61,6 @@ impl ClusterState {
         self.meta.generation > 0 && self.observed_generation == self.meta.generation
     }
 
-    #[doc(hidden)]
     pub fn is_in_error(&self) -> bool {
         self.state == "error"
     }
@@ -72,7 +70,6 @@ impl ClusterState {
     }
 
     /// Returns whether it is paused or not ready, as after a Restore that has failed halfway.
-    #[doc(hidden)]
     pub fn is_stopped(&self) -> bool {
         self.is_paused || !self.is_ready()
     }

@@ -8,7 +8,6 @@ use serde_json::Value;
 use super::{BackupObject, UNPROTECTED_ANNOTATION, parse_time};
 
 /// The times in [`UNPROTECTED_ANNOTATION`], by the name of the Backup.
-#[doc(hidden)]
 pub type UnprotectedRecords = BTreeMap<String, Timestamp>;
 
 /// Backups by the name of their cluster.
@@ -46,7 +45,6 @@ impl NamespaceBackups {
     }
 
     /// Returns the records on the Backups of one cluster.
-    #[doc(hidden)]
     pub fn unprotected_records(&self, name: &str) -> UnprotectedRecords {
         self.records.get(name).cloned().unwrap_or_default()
     }

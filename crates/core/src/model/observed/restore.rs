@@ -8,7 +8,6 @@ use super::{BackupObject, ClusterState, Meta, parse_time, string_or_empty};
 /// The operator stops the cluster within this time after the creation of a valid Restore.
 const MAX_VALIDATION_TIME: SignedDuration = SignedDuration::from_mins(10);
 
-#[doc(hidden)]
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RestoreObject {
     pub meta: Meta,

@@ -17,18 +17,15 @@ use crate::model::substitution::find_variable;
 pub(crate) const LOCATION_FIELDS: [&str; 4] = ["endpointUrl", "region", "bucket", "prefix"];
 
 impl Cluster {
-    #[doc(hidden)]
     pub fn placement(&self) -> &Placement {
         &self.backup_source.placement
     }
 
-    #[doc(hidden)]
     pub fn set_placement(&mut self, placement: Placement) {
         self.backup_source.placement = Arc::new(placement);
     }
 
     /// Identifies the server that the cluster's pods reach at a canonical `endpoint`.
-    #[doc(hidden)]
     pub fn server_at(&self, endpoint: &str) -> ServerId {
         let completed = self.complete_placeholder(endpoint);
         let endpoint = completed.as_deref().unwrap_or(endpoint);
@@ -45,19 +42,16 @@ impl Cluster {
         endpoints.find(|endpoint| is_recorded_endpoint(recorded, endpoint))
     }
 
-    #[doc(hidden)]
     pub fn server_of(&self, storage: &Storage) -> ServerId {
         self.server_at(&storage.endpoint())
     }
 
     /// Identifies the server of the storage `name`, if the cluster has one.
-    #[doc(hidden)]
     pub fn storage_server(&self, name: &str) -> Option<ServerId> {
         Some(self.server_of(self.backup.storages.get(name)?))
     }
 
     /// Returns whether a schedule or the binlog collector writes to `server`.
-    #[doc(hidden)]
     pub fn writes_to(&self, server: &ServerId) -> bool {
         let mut storages = self.backup.storages.values();
         storages
@@ -65,7 +59,6 @@ impl Cluster {
     }
 
     /// Returns whether only the live object shows the server or the folder of an S3 storage.
-    #[doc(hidden)]
     pub fn has_unresolved_location(&self) -> bool {
         self.has_unresolved_endpoint()
             || self
@@ -77,7 +70,6 @@ impl Cluster {
 
     /// Takes the unresolved locations of the S3 storages from the live object. The names of Secrets
     /// stay as Git has them, because leeward finds the files of the Secrets by these names.
-    #[doc(hidden)]
     pub fn resolve_locations(&mut self, state: &ClusterState) {
         let resolved = self.on_site(Some(state)).backup;
         for (name, storage) in &mut self.backup.storages {
@@ -96,7 +88,6 @@ impl Cluster {
     }
 
     /// Returns whether only the live object shows the endpoint of one of the storages.
-    #[doc(hidden)]
     pub fn has_unresolved_endpoint(&self) -> bool {
         let mut storages = self.backup.storages.values();
         storages
@@ -106,7 +97,6 @@ impl Cluster {
 
 impl Storage {
     /// Returns the first variable in the location of an S3 storage.
-    #[doc(hidden)]
     pub fn location_variable(&self) -> Option<String> {
         LOCATION_FIELDS
             .into_iter()
@@ -114,7 +104,6 @@ impl Storage {
     }
 
     /// Returns the name of the storage's Secret. If that has a variable, the `live` settings decide.
-    #[doc(hidden)]
     pub fn secret_on_site<'a>(&'a self, live: &'a BackupSpec) -> Option<&'a str> {
         let name = self.credentials_secret()?;
         if has_variable(name) {
@@ -125,7 +114,6 @@ impl Storage {
     }
 
     /// Returns whether the storage and a canonical `endpoint` are one server for a pod in `namespace`.
-    #[doc(hidden)]
     pub fn is_on_server_at(&self, endpoint: &str, namespace: Option<&str>) -> bool {
         let site = SiteId::default();
         ServerId::new(&self.endpoint(), &site, namespace)

@@ -5,7 +5,7 @@
 
 use serde_json::{Map, Value, json};
 
-use crate::kustomize::{read_manifest, write_manifest};
+use leeward_kustomize::{read_manifest, write_manifest};
 
 /// The key of the document that holds the string.
 const FIELD: &str = "field";

@@ -81,7 +81,6 @@ pub(crate) enum Note<'a> {
 impl<'a> IncidentProgress<'a> {
     /// Warns if the incident's stage keeps point-in-time recovery off. Call it only for a stage that is in
     /// effect on the base.
-    #[doc(hidden)]
     pub fn warn_paused_pitr(&self) -> Option<Finding> {
         let end = match self.incident.action {
             Action::Buffer => "the backups leave the volumes",

@@ -136,7 +136,6 @@ fn referenced_secrets(change: &BackupChange) -> Vec<String> {
 }
 
 /// Refuses a recovery in `root` because `setting` of its owner has undone the overlay in a build.
-#[doc(hidden)]
 pub fn refuse_owner_override(owner: &Owner, setting: &str, root: &RepoPath) -> Finding {
     let message = format!(
         "{setting} of {} `{}` in `{}` would override the backup settings of the overlay",

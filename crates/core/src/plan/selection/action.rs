@@ -5,7 +5,6 @@ use crate::model::incident::Action;
 use crate::model::target::Target;
 
 /// The action of stage protect.
-#[doc(hidden)]
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ChosenAction {
     pub action: Action,

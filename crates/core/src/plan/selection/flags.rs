@@ -23,7 +23,6 @@ const DESTINATION_FLAGS: [&Flag; 11] = [
 ];
 
 /// Warns about the typed flags that a plan has not used.
-#[doc(hidden)]
 pub fn warn_unused_flags(typed: &Arguments, action: Action, stage: Stage) -> Option<Finding> {
     let (unused, reason): (&[&Flag], _) = match (stage, action) {
         (Stage::Protect, Action::Buffer) => (
@@ -55,14 +54,12 @@ pub fn warn_unused_flags(typed: &Arguments, action: Action, stage: Stage) -> Opt
 }
 
 /// Returns whether [`refuse_contradiction`] could refuse these flags, so that the incidents are needed.
-#[doc(hidden)]
 pub fn may_contradict_incident(typed: &Arguments, stage: Stage) -> bool {
     let flags = [Flag::TO, Flag::SIZE, Flag::BUCKET, Flag::STORAGE];
     stage != Stage::Protect && flags.iter().any(|flag| typed.has_flag(flag))
 }
 
 /// Refuses a later stage whose flags describe another recovery than any of `incidents`.
-#[doc(hidden)]
 pub fn refuse_contradiction(
     typed: &Arguments,
     stage: Stage,

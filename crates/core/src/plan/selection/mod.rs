@@ -11,7 +11,6 @@ mod outage;
 mod recommendation;
 mod targets;
 
-#[doc(hidden)]
 pub use action::ChosenAction;
 pub use diagnosed_subject::{ComparedCluster, DiagnosedSubject, Support, is_host_of};
 pub use endpoint_usage::{
@@ -20,7 +19,6 @@ pub use endpoint_usage::{
 pub use flags::{may_contradict_incident, refuse_contradiction, warn_unused_flags};
 pub use left_behind::{OldStorage, UnselectedCluster, list_unmanaged};
 pub use open_incidents::describe_open_incidents;
-#[doc(hidden)]
 pub use outage::no_storage_error;
 pub use outage::{Outage, list_cluster_ids, resolve_storage_name, unknown_storage_error};
 pub use recommendation::{Recommendation, diagnosis_command};

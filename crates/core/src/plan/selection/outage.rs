@@ -189,7 +189,6 @@ pub fn resolve_storage_name<'a>(
 }
 
 /// Returns the error for clusters without any storage. It claims nothing about other clusters.
-#[doc(hidden)]
 pub fn no_storage_error(clusters: &[&Cluster]) -> Failure {
     let message = if let [cluster] = clusters {
         format!("`{}` lists no storage", cluster.id.namespaced_name())

@@ -119,7 +119,6 @@ fn must_remove_all(subject: &PlanSubject) -> bool {
 
 impl PlanSubject {
     /// Returns the storages that a cleanup can remove only after their Backups are deleted.
-    #[doc(hidden)]
     pub fn vacated_storages(&self, scope: StorageScope) -> Vec<String> {
         find_vacated_storages(scope, self).unwrap_or_default()
     }

@@ -294,14 +294,17 @@ fn leftover_binlogs_stay_without_a_backup_or_with_an_unread_cluster() {
 
     for (has_unread_clusters, reason) in [(false, "no complete backup"), (true, "has not read")] {
         let mut plan = case.plan();
-        let leftover = crate::plan::LeftoverBinlogs {
+        let leftover = crate::backups::LeftBinlogs {
+            cluster: &plan.cluster.id,
             storage: &case.subject.current.backup.storages["minio-b-binlogs"],
-            abandoned_storages: &abandoned,
+            left_storages: &abandoned.clone().into(),
             backups: &[],
             clusters: &[],
             has_unread_clusters,
         };
-        leftover.add_to_plan(&mut plan);
+        let hold = leftover.find_hold();
+        let storage = &case.subject.current.backup.storages["minio-b-binlogs"];
+        plan.report_binlogs(storage, hold.as_deref(), &crate::suggestion::Arguments::new());
 
         let finding = plan.findings.pop().unwrap();
         assert_eq!((finding.id, finding.hint), ("binlogs-left", None));

@@ -54,7 +54,6 @@ fn is_input(path: &RepoPath, inputs: &BTreeSet<RepoPath>) -> bool {
 }
 
 /// Returns the changed files that no root reads, apart from leeward's own.
-#[doc(hidden)]
 pub fn list_unread_files<'a>(
     paths: &'a BTreeSet<RepoPath>,
     inputs: &BTreeSet<RepoPath>,

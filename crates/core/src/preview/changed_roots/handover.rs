@@ -11,7 +11,6 @@ use crate::preview::controller::target::DeployTarget;
 use crate::preview::identity::{is_same, pair_manifests};
 
 /// Warns about the data in a root that gets another owner, or whose owner deploys to another site.
-#[doc(hidden)]
 pub fn add_handover_warnings(preview: &mut RootPreview, change: &ChangedRoot) {
     let owner = change.root.owner.as_ref().filter(|_| change.is_deployed);
     let (Some(old), Some(new)) = (&change.owner_before, owner) else {
@@ -66,7 +65,6 @@ pub fn add_handover_warnings(preview: &mut RootPreview, change: &ChangedRoot) {
 
 /// Turns the cluster of a Helm release whose owner gets another root into one change, in the new root.
 /// Otherwise it would count as deleted and created.
-#[doc(hidden)]
 pub fn join_moved_releases(changes: &mut [ChangedRoot]) {
     // Identify an owner by its file too, because the owners of two sites can have the same name.
     let owner_key = |change: &ChangedRoot| {

@@ -2,7 +2,6 @@
 //!
 //! The *owner* of a root is the Flux Kustomization or Argo CD Application that applies it.
 
-mod compat;
 mod files;
 mod handover;
 mod namesakes;
@@ -12,23 +11,15 @@ mod pairing;
 mod select;
 mod unfollowed;
 
-pub use compat::compare_owners;
-#[doc(hidden)]
 pub use files::list_unread_files;
 pub use files::{is_touched, parse_paths, undeployed_files_note};
-#[doc(hidden)]
 pub use handover::{add_handover_warnings, join_moved_releases};
-#[doc(hidden)]
 pub use namesakes::{SiteMarks, note_owner_of_shared_root};
 pub use other_clusters::remove_roots_of_other_clusters;
-#[doc(hidden)]
 pub use other_clusters::remove_roots_of_other_sites;
-#[doc(hidden)]
 pub use owners::{check_owner_pairs, find_new_root};
-#[doc(hidden)]
 pub use pairing::{OwnerPair, pair_owners};
 pub use select::select_clusters;
-#[doc(hidden)]
 pub use unfollowed::{
     check_deleted_owners, check_generated_applications, check_recreated_applications,
     check_unsettled_sets,
@@ -59,7 +50,6 @@ pub struct ChangedRoot {
 
 impl ChangedRoot {
     /// Returns whether the root has a database cluster in either revision.
-    #[doc(hidden)]
     pub fn has_cluster(&self) -> bool {
         let mut objects = self.built.before.iter().chain(&self.built.after);
         objects.any(Object::is_cluster) || !self.releases.is_empty()
@@ -68,7 +58,6 @@ impl ChangedRoot {
     /// Describes a root that has at most one owner in each revision. Returns `None` if it is in
     /// neither. The variables that Git defines for an owner's `substituteFrom` are copied into the
     /// owner's manifest.
-    #[doc(hidden)]
     pub fn new(
         before: Option<Root>,
         after: Option<Root>,

@@ -13,7 +13,6 @@ use crate::model::path::RepoPath;
 use crate::preview::is_different_owner;
 
 /// What distinguishes an owner from those of the same name on other sites.
-#[doc(hidden)]
 pub struct SiteMarks {
     root: RepoPath,
     /// The owner in the base, with the variables of its site.
@@ -84,7 +83,6 @@ impl SiteMarks {
 /// Returns a note that names the owner of `change`, so that the reader can tell several previews of
 /// one root apart. Returns `None` if `change` has no owner, or if no other entry of `all` has the
 /// same root.
-#[doc(hidden)]
 pub fn note_owner_of_shared_root(change: &ChangedRoot, all: &[ChangedRoot]) -> Option<Finding> {
     let owner = change.root.owner.as_ref()?;
     let mut same_root = all

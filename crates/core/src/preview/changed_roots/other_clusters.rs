@@ -37,7 +37,6 @@ pub fn remove_roots_of_other_clusters(
 ///
 /// # Errors
 /// Fails if every root is removed.
-#[doc(hidden)]
 pub fn remove_roots_of_other_sites(
     changed: &mut Vec<ChangedRoot>,
     marks: &[SiteMarks],
@@ -146,7 +145,7 @@ fn is_tracked_by_other_application(live_object: &Value, owner: &Owner) -> bool {
 mod tests {
     use super::*;
     use crate::discovery::Root;
-    use crate::kustomize::restrict::Restrictor;
+    use leeward_kustomize::restrict::Restrictor;
     use crate::model::live::{Absence, ErrorReason, RequestError};
     use crate::model::path::RepoPath;
     use crate::preview::RootChange;

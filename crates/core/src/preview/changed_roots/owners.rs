@@ -34,7 +34,6 @@ type RootsByPath = BTreeMap<RepoPath, Root>;
 
 /// Reports the owners of the root at `path` that move, leave, or change in a way that no build
 /// shows. `new_root` returns the root that an owner deploys instead.
-#[doc(hidden)]
 pub fn check_owner_pairs(
     path: &RepoPath,
     pairs: &[OwnerPair<'_>],
@@ -71,7 +70,6 @@ pub fn check_owner_pairs(
 ///
 /// If a root already had an owner of the same name in the base, the two are different objects on
 /// different sites.
-#[doc(hidden)]
 pub fn find_new_root(owner: &Owner, base: &RootsByPath, head: &RootsByPath) -> Option<RepoPath> {
     let gains_owner = |root: &&Root| {
         let in_base = base.get(&root.path);
@@ -214,8 +212,9 @@ fn unbuilt_fields(owner: &Owner) -> Map<String, Value> {
 mod tests {
     use super::*;
     use crate::discovery::Controller;
-    use crate::kustomize::restrict::Restrictor;
-    use crate::preview::changed_roots::compare_owners;
+    use leeward_kustomize::restrict::Restrictor;
+    use crate::discovery::Site;
+    use crate::preview::changed_roots::pair_owners;
     use serde_json::json;
     use std::slice::from_ref;
 
@@ -241,6 +240,26 @@ mod tests {
             restrictor: Restrictor::None,
             ..Root::default()
         }
+    }
+
+    /// Compares the owners of the root at `path`, which are all on one site.
+    fn compare_owners(
+        path: &RepoPath,
+        base: &BTreeMap<RepoPath, Root>,
+        head: &BTreeMap<RepoPath, Root>,
+    ) -> Vec<Finding> {
+        let on_site = |owner: &Owner| SiteOwner {
+            site: Site::default(),
+            owner: owner.clone(),
+            doubt: None,
+        };
+        let [old, new] = [base, head].map(|roots| {
+            let owners = roots.get(path).into_iter().flat_map(Root::owners);
+            owners.map(on_site).collect::<Vec<_>>()
+        });
+
+        let pairs = pair_owners(&Vec::from_iter(&old), &Vec::from_iter(&new));
+        check_owner_pairs(path, &pairs, |owner| find_new_root(owner, base, head))
     }
 
     #[test]

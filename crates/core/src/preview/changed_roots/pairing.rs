@@ -6,7 +6,6 @@ use crate::discovery::SiteOwner;
 
 /// One owner of a root before and after a change. A side is `None` if the owner does not deploy the
 /// root there.
-#[doc(hidden)]
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct OwnerPair<'a> {
     pub before: Option<&'a SiteOwner>,
@@ -32,7 +31,6 @@ fn has_same_name(old: &SiteOwner, new: &SiteOwner) -> bool {
 }
 
 /// Pairs the owners of one root. A root without any owner has one empty pair.
-#[doc(hidden)]
 pub fn pair_owners<'a>(base: &[&'a SiteOwner], head: &[&'a SiteOwner]) -> Vec<OwnerPair<'a>> {
     let mut pairs: Vec<OwnerPair<'a>> = head
         .iter()

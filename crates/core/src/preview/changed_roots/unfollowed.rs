@@ -15,7 +15,6 @@ use crate::model::object::Object;
 
 /// Warns about each set that may generate other Applications after the change, if Git does not show
 /// which.
-#[doc(hidden)]
 pub fn check_unsettled_sets(base: &Deployers, head: &Deployers) -> Vec<Finding> {
     let changed = (base.unsettled_sets.iter())
         .filter(|old| !head.unsettled_sets.iter().any(|new| new.includes(old)));
@@ -45,7 +44,6 @@ pub fn check_unsettled_sets(base: &Deployers, head: &Deployers) -> Vec<Finding> 
 
 /// Warns about each Application that its set no longer generates. The set deletes it, even if another
 /// one creates it again. `reported` has the names of the owners that already have a warning.
-#[doc(hidden)]
 pub fn check_generated_applications(
     base: &Deployers,
     head: &Deployers,
@@ -69,7 +67,6 @@ pub fn check_generated_applications(
 
 /// Warns about each database whose Application leaves its set, and is then created again under the same
 /// name. No object of its root changes.
-#[doc(hidden)]
 pub fn check_recreated_applications(base: &Deployers, head: &Deployers) -> Vec<Finding> {
     let mut paths_by_owner = BTreeMap::new();
     for path in &head.with_cluster {
@@ -102,7 +99,6 @@ pub fn check_recreated_applications(base: &Deployers, head: &Deployers) -> Vec<F
 /// Warns about each owner that the change removes from a root's manifests, if deleting it also
 /// deletes the objects that it has applied. `reported` has the names of the owners that already
 /// have a warning.
-#[doc(hidden)]
 pub fn check_deleted_owners(changes: &[&ChangedRoot], reported: &BTreeSet<String>) -> Vec<Finding> {
     // An owner that only moves to another root is not deleted for certain, and has its own finding.
     let added: BTreeSet<_> = (changes.iter())

@@ -16,7 +16,6 @@ use crate::model::substitution::Substitution;
 impl RootController {
     /// Records that the objects of the base and the head were built with the settings of these
     /// owners.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_built_owners(mut self, before: Option<&Value>, after: Option<&Value>) -> Self {
         let (Some(before), Some(after)) = (before.or(after), after.or(before)) else {

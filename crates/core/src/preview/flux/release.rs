@@ -18,7 +18,6 @@ static LENIENT_VERSION: LazyLock<Regex> =
 const OTHER_SETTINGS: [&str; 2] = ["StrictPostBuildSubstitutions", "FluxInstance"];
 
 /// The installations of Flux in a repository, on any site.
-#[doc(hidden)]
 #[derive(Debug, Default)]
 pub struct FluxInGit {
     has_lenient_release: bool,

@@ -28,7 +28,6 @@ impl RootPreview {
     }
 
     /// Turns the warnings about unset variables into notes, for a Flux that accepts them.
-    #[doc(hidden)]
     pub fn accept_unset_variables(&mut self) {
         for finding in &mut self.findings {
             if finding.id == ids::VARIABLE_UNSET {

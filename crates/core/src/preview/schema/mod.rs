@@ -10,7 +10,6 @@ mod embedded;
 mod equality;
 mod node;
 mod openapi;
-#[doc(hidden)]
 pub mod spelling;
 
 #[cfg(test)]

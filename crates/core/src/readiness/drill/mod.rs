@@ -16,8 +16,7 @@ use crate::model::live::{ErrorReason, ReadResult, RequestError};
 use crate::model::observed::Meta;
 use crate::suggestion::{Arguments, Flag, Hint, SuggestedCommand};
 
-/// Drills report under the check `backup`. [`CheckKind`] is part of the released API, so it cannot
-/// gain a variant for them.
+/// Drills report under the check `backup`.
 const CHECK: CheckKind = CheckKind::Backup;
 
 /// The state of a cluster's drills.

@@ -117,7 +117,6 @@ pub fn judge_spelling(
 }
 
 /// Like [`judge_spelling`], but lets the `crds` decide which fields exist.
-#[doc(hidden)]
 pub fn judge_spelling_with_crds(
     cluster: &Cluster,
     operator: Option<Version>,

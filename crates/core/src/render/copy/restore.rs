@@ -74,7 +74,6 @@ pub fn render_copy_restore(restore: &CopyRestore) -> anyhow::Result<String> {
 }
 
 /// Like [`render_copy_restore`]. The commands in the comments name `context`, if it is known.
-#[doc(hidden)]
 pub fn render_copy_restore_on_site(
     restore: &CopyRestore,
     context: Option<&str>,

@@ -24,7 +24,6 @@ use steps::{Functions, Steps};
 const DIGEST_BYTES: usize = 8;
 
 /// The input of the script.
-#[doc(hidden)]
 pub struct DeletionScript<'a> {
     pub plan: &'a DeletionPlan,
     /// Whether `plan` considers the Restores of every namespace of the site.

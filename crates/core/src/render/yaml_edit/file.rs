@@ -12,7 +12,7 @@ use super::diff::{KeyRename, edit_document};
 use super::outline::{Collection, CollectionStyle};
 use super::{encode_preserving_bom, lines};
 use crate::failure::Failure;
-use crate::kustomize::encoding;
+use leeward_kustomize::encoding;
 use crate::model::helm::ValuesLocation;
 use crate::model::yaml;
 
@@ -41,7 +41,6 @@ impl YamlFile {
 
     /// Parses the file that has the values at `location`. Helm's rules apply unless it is part of a
     /// kustomization.
-    #[doc(hidden)]
     pub fn parse_for(bytes: &[u8], location: &ValuesLocation) -> Option<Self> {
         match location.file {
             Some(_) => Self::parse_helm_values(bytes),

@@ -19,7 +19,7 @@ use super::outline::{Collection, CollectionStyle};
 use super::write::format_flow_entry;
 use super::{encode_preserving_bom, lines, parses_to};
 use crate::failure::{Failure, refused};
-use crate::kustomize::encoding;
+use leeward_kustomize::encoding;
 use crate::model::yaml;
 
 /// The comment on a key that leeward created. Such a key is removed together with its last item.
@@ -36,7 +36,6 @@ pub fn insert_item(file: &[u8], item: &KustomizationItem) -> Result<Vec<u8>, Fai
 }
 
 /// Like [`insert_item`] for each of `items`, in one edit. They must be distinct entries of one list.
-#[doc(hidden)]
 pub fn insert_items(file: &[u8], items: &[KustomizationItem]) -> Result<Vec<u8>, Failure> {
     let Some(first) = items.first() else {
         return Ok(file.to_vec());
@@ -134,7 +133,6 @@ pub fn remove_item(file: &[u8], path: &str) -> Result<Option<Vec<u8>>, Failure> 
 ///
 /// Returns `None` if that is not possible. [`remove_item`] then removes the entries one by one, or
 /// explains why it cannot.
-#[doc(hidden)]
 pub fn try_remove_items(file: &[u8], paths: &[String]) -> Option<Vec<u8>> {
     let original = encoding::text(file).ok()?;
     let mut document = parse_mapping(&original).ok()?;

@@ -23,13 +23,12 @@ mod write;
 pub use diff::KeyRename;
 pub use file::{YamlFile, apply_difference};
 pub use kustomization::{KustomizationItem, PatchTarget, insert_item, remove_item};
-#[doc(hidden)]
 pub use kustomization::{insert_items, try_remove_items};
 pub(crate) use write::write_document;
 
 use serde_json::Value;
 
-use crate::kustomize::encoding;
+use leeward_kustomize::encoding;
 use crate::model::yaml;
 
 /// Returns whether `text` is a single document with the value `expected`.

@@ -31,7 +31,6 @@ impl AdvanceOutcome {
 
 impl AdvanceReport {
     /// Returns the metrics of this run. `interval` is the time until the next scheduled one.
-    #[doc(hidden)]
     pub fn metrics(&self, started_at: Timestamp, interval: Duration) -> String {
         let clusters: Vec<Value> = self.clusters.iter().map(|cluster| json!(cluster)).collect();
         let gauge = Gauge {
@@ -46,7 +45,6 @@ impl AdvanceReport {
     }
 
     /// Returns the metrics of a run that ended with an error instead of a report.
-    #[doc(hidden)]
     pub fn metrics_of_failed_run(started_at: Timestamp, interval: Duration) -> String {
         render_run(AdvanceState::CannotTell, started_at, interval)
     }

@@ -8,7 +8,6 @@ use crate::model::progress::Protection;
 use crate::redact::redact_lines;
 
 /// Whether each cluster is protected, the steps that a run has taken, and the situation afterwards.
-#[doc(hidden)]
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 #[schemars(rename = "AdvanceReport")]
 pub struct AdvanceOutcome {
@@ -20,7 +19,6 @@ pub struct AdvanceOutcome {
 }
 
 /// Whether a cluster was protected when the run began.
-#[doc(hidden)]
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct ClusterProtection {
     /// The cluster, as in `clusters`.

@@ -53,7 +53,6 @@ pub struct ClusterVerification {
     /// The Backups that are not meant to be restored, such as failed ones.
     pub skipped: Vec<SkippedBackup>,
     /// The name of the newest finished Backup, if it failed. This does not affect the verdict.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub failed_backup: Option<String>,
     /// The reasons why the cluster or its list of Backups could not be read.

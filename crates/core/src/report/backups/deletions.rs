@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use crate::backups::{BackupData, BackupDeletion, DeletionBlocker, DeletionPlan, deletion_hint};
+use crate::backups::{BackupData, DeletionPlan};
 use crate::model::backup::BackupSpec;
 use crate::report::phrases::pluralize;
 use crate::report::writer::TextWriter;
@@ -28,31 +28,11 @@ pub struct DeletionReport {
     /// A shell line that prints the script and runs it.
     pub command: Hint,
     /// The command that only prints the script.
-    #[doc(hidden)]
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub script_command: Option<Hint>,
+    pub script_command: Hint,
 }
 
 impl DeletionsReport {
-    /// Reports the commands of [`plan_deletions`](crate::backups::plan_deletions).
-    pub fn new(plan: Result<Vec<BackupDeletion>, DeletionBlocker>) -> Self {
-        let to_report = |deletion: BackupDeletion| {
-            Some(DeletionReport {
-                description: deletion.description(),
-                command: deletion_hint(std::slice::from_ref(&deletion))?,
-                test_backups: deletion.is_of_test_backups,
-                backups: deletion.names,
-                script_command: None,
-            })
-        };
-        Self {
-            deletion_blocked: plan.as_ref().err().map(|blocker| blocker.description()),
-            deletions: plan.into_iter().flatten().filter_map(to_report).collect(),
-        }
-    }
-
     /// `script_command` prints the script for `plan`.
-    #[doc(hidden)]
     pub fn from_plan(
         plan: &DeletionPlan,
         spec: &BackupSpec,
@@ -94,7 +74,7 @@ impl DeletionsReport {
             // Store the script in a variable, because piping it to `sh` would hide a failure of
             // leeward.
             command: format!(r#"script=$({script_command}) && sh -c "$script""#).into(),
-            script_command: Some(script_command.into()),
+            script_command: script_command.into(),
         };
         Self {
             deletions: vec![deletion],
@@ -110,15 +90,9 @@ impl DeletionsReport {
 
         for deletion in &self.deletions {
             writer.repeat_label();
-            let (description, command) = match &deletion.script_command {
-                Some(command) => (
-                    format!("{}. This prints the script:", deletion.description),
-                    command,
-                ),
-                None => (deletion.description.clone(), &deletion.command),
-            };
+            let description = format!("{}. This prints the script:", deletion.description);
             writer.rows("delete", [description]);
-            writer.unwrapped_rows("delete", [format!("  {command}")]);
+            writer.unwrapped_rows("delete", [format!("  {}", deletion.script_command)]);
         }
     }
 }

@@ -98,11 +98,9 @@ pub struct RetainedBackupReport {
     /// Whether its data stays in the storage when the Backup object is deleted.
     pub leaves_data: bool,
     /// Present if the backup is on a volume.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub volume: Option<BackupVolume>,
     /// Present for a successful backup on a volume: its Restore, as YAML.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub restore_manifest: Option<String>,
     /// Whether it succeeded and is not being deleted.
@@ -119,7 +117,6 @@ impl RetainedBackupReport {
     }
 
     /// Like [`Self::new`], with the `verdict` that a deletion script follows for this Backup.
-    #[doc(hidden)]
     pub fn reviewed(
         retained: &RetainedBackup,
         bytes: Option<u64>,

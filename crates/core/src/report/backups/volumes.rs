@@ -10,7 +10,6 @@ use crate::report::writer::TextWriter;
 
 impl RetainedBackupReport {
     /// Adds the volume of `backup` and the manifest that restores it, if it has a volume.
-    #[doc(hidden)]
     pub fn with_volume(mut self, backup: &BackupObject, spec: &BackupSpec) -> anyhow::Result<Self> {
         self.volume = BackupVolume::from_backup(backup, spec);
         if self.volume.is_some() && backup.is_restorable() {

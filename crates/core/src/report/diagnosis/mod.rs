@@ -45,11 +45,9 @@ pub struct DiagnosisReport {
     /// The remedy in a sentence.
     pub advice: String,
     /// The tickets or issues of the operator's bugs that the advice names.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub known_bugs: Vec<String>,
     /// The causes that the log excludes, if the true cause is unknown.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ruled_out: Option<String>,
     /// The setting that `--action repair` should change. `calls_for` is then `fix-wiring`.
@@ -128,11 +126,9 @@ pub struct SuspectReport {
     /// The cause.
     pub cause: Cause,
     /// The job that fails; absent if the evidence does not show it.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub job: Option<Job>,
     /// Whom the failing call went to.
-    #[doc(hidden)]
     #[serde(default)]
     pub peer: Peer,
     /// How certain the cause is.
@@ -239,7 +235,6 @@ pub struct LogSummary {
 
 impl DiagnosisReport {
     /// Returns whether an upload has timed out, and the diagnosis knows no higher limit to suggest.
-    #[doc(hidden)]
     pub fn has_exhausted_time_limit(&self) -> bool {
         self.leading_suspect.cause == Cause::ClientTimeout
             && (self.repair.as_ref())

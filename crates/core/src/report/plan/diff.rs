@@ -1,6 +1,6 @@
 //! Line diffs of the files and objects that a plan changes.
 
-use crate::kustomize::encoding::likely_text;
+use leeward_kustomize::encoding::likely_text;
 
 /// Returns the unified diff of two texts with three lines of context.
 pub fn unified_diff(before: &str, after: &str, name: &str) -> String {

@@ -15,7 +15,6 @@ use crate::redact::Redactor;
 pub struct ClusterOutcome {
     pub id: ClusterId,
     /// The description of a cluster whose name is unknown.
-    #[doc(hidden)]
     pub unnamed: Option<String>,
     /// The cluster's kubeconfig context in `leeward.yaml`.
     pub context: Option<String>,

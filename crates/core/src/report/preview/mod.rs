@@ -70,7 +70,6 @@ impl PreviewReport {
     }
 
     /// Describes what the warnings mean for backups and data, if any is about them.
-    #[doc(hidden)]
     pub fn describe_risk(&self) -> Option<String> {
         let effects = self.backup_effects().into_iter();
         let effects: Vec<&str> = effects.map(BackupEffect::describe).collect();

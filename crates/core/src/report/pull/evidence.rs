@@ -27,7 +27,6 @@ const ABOUT_THE_DIAGNOSIS: [&str; 3] = [
 ];
 
 /// The input of a description that Git does not record.
-#[doc(hidden)]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SavedEvidence {
     /// The storage that the title names.

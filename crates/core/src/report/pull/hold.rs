@@ -19,7 +19,6 @@ pub fn hold_comment(name: &str, clusters: &[String]) -> String {
 }
 
 /// Like [`hold_comment`], for the other stages.
-#[doc(hidden)]
 pub fn failed_destination_comment(name: &str, clusters: &[String]) -> String {
     let labels: Vec<String> = clusters.iter().map(|cluster| code(cluster)).collect();
     format!(
@@ -34,7 +33,6 @@ pub fn failed_destination_comment(name: &str, clusters: &[String]) -> String {
 
 /// Returns the comment for the clusters whose storage has recovered before their failover is merged.
 /// Those in `with_backup` have a new backup there. For those in `responding`, only a probe has passed.
-#[doc(hidden)]
 pub fn recovery_comment(name: &str, with_backup: &[String], responding: &[String]) -> String {
     let evidence = [
         (
@@ -66,7 +64,6 @@ pub fn recovery_comment(name: &str, with_backup: &[String], responding: &[String
 }
 
 /// Returns the comment for a pull request whose `clusters` have been without protection for too long.
-#[doc(hidden)]
 pub fn reminder_comment(name: &str, clusters: &[String]) -> String {
     let labels: Vec<String> = clusters.iter().map(|cluster| code(cluster)).collect();
     format!(
@@ -79,7 +76,6 @@ pub fn reminder_comment(name: &str, clusters: &[String]) -> String {
 }
 
 /// Returns the comment for a pull request that leeward cannot bring up to date.
-#[doc(hidden)]
 pub fn obstacle_comment(name: &str, reason: &str) -> String {
     format!(
         "{}\n> [!WARNING]\n> **This pull request needs attention before the merge.** {}\n\n\

@@ -1,4 +1,4 @@
-//! Adds the drills to [`ReadinessReport`], which is released and cannot gain a field.
+//! Adds the drills to [`ReadinessReport`].
 
 use schemars::JsonSchema;
 use serde::Serialize;

@@ -17,7 +17,6 @@ impl ReadinessReport {
     }
 
     /// Returns the metrics of a run that ended with an error instead of a report.
-    #[doc(hidden)]
     pub fn metrics_of_failed_run(started_at: Timestamp) -> String {
         metrics::render_run(started_at, &[])
     }

@@ -195,7 +195,6 @@ impl ClusterReadiness {
     }
 
     /// Adds the results that are new, and updates the answers.
-    #[doc(hidden)]
     pub fn add_results(&mut self, results: Vec<CheckResult>) {
         for result in results {
             if !self.checks.contains(&result) {

@@ -257,7 +257,6 @@ impl_as_str! { IncidentGitState:
 
 impl IncidentStatus {
     /// Returns whether the incident only needs its next merge or stage, and no repair in Git.
-    #[doc(hidden)]
     pub fn is_on_track(&self) -> bool {
         matches!(
             self.git_state,

@@ -88,7 +88,6 @@ pub struct LaterCommand {
 
 impl VerdictReport {
     /// Returns what this report claims, given the `file` that it was read from.
-    #[doc(hidden)]
     pub fn to_claim<'a>(&'a self, file: &'a str) -> VerdictClaim<'a> {
         VerdictClaim {
             file,

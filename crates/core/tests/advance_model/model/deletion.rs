@@ -2,10 +2,10 @@
 //! backup has a restore point of its own.
 
 use leeward_core::advance::{Progress, Reason};
-use leeward_core::backups::{DeletionDecision, DeletionRequest};
+use leeward_core::backups::{DeletionReview, Expiry, IncidentFacts};
 use leeward_core::integrity::{CheckedBackup, Restorability};
 use leeward_core::model::observed::BackupObject;
-use leeward_core::suggestion::Arguments;
+use leeward_core::model::schedule_name::is_name_during_incident;
 use serde_json::json;
 
 use super::cluster::{Cluster, Overlay};
@@ -47,6 +47,19 @@ impl Cluster {
         let places = Place::ALL.into_iter().filter(is_vacated);
         places.map(|place| place.name().to_owned()).collect()
     }
+
+    /// Returns the schedules that incidents have renamed, as their records would show them.
+    fn incident_facts(&self) -> IncidentFacts {
+        let mut facts = IncidentFacts::default();
+        for name in self.backups.iter().flat_map(|backup| &backup.schedule) {
+            for original in &self.git().spec().schedules {
+                if is_name_during_incident(name, &original.name) {
+                    facts.original_schedules.insert(name.clone(), original.name.clone());
+                }
+            }
+        }
+        facts
+    }
 }
 
 impl World {
@@ -77,25 +90,34 @@ impl World {
                 restorability: check_backup(self, cluster, backup),
             })
             .collect();
-        let request = DeletionRequest {
+        let plan = DeletionReview {
+            namespace: "",
+            cluster: "",
             backups: &cluster.backups,
             spec: cluster.git().spec(),
-            storages: &storages,
+            is_stopped: false,
+            restores: Some(&[]),
+            foreign_restores: &[],
+            incidents: &cluster.incident_facts(),
             checked: &checked,
-            owns_folders: true,
-            access_flags: &Arguments::new(),
+            storages: &storages,
+            given_up: &[],
             now: self.now,
-        };
+        }
+        .decide();
 
-        Err(match request.decide() {
-            DeletionDecision::Delete(commands) => {
-                deletions.extend(commands.into_iter().flat_map(|command| command.names));
-                Progress::new(Reason::Refused, "Backups hold the storages").hint("kubectl delete")
+        if plan.held().next().is_none() {
+            deletions.extend(plan.released().map(|(backup, _)| backup.meta.name.clone()));
+            let refusal = Progress::new(Reason::Refused, "Backups hold the storages");
+            return Err(refusal.hint("kubectl delete"));
+        }
+
+        let last_expiry = plan.held().filter_map(|(_, hold)| hold.expiry()).max();
+        Err(match last_expiry {
+            Some(Expiry::Due | Expiry::At(_)) if !plan.needs_checks() => {
+                Progress::new(Reason::Backup, "restore points are kept").waiting_for("the retention")
             }
-            DeletionDecision::Keep(kept) if kept.until.is_some() => {
-                Progress::new(Reason::Backup, kept.to_string()).waiting_for("the retention")
-            }
-            decision => Progress::new(Reason::Refused, format!("{decision:?}")).hint(CHECK_HINT),
+            _ => Progress::new(Reason::Refused, "Backups have to stay").hint(CHECK_HINT),
         })
     }
 }

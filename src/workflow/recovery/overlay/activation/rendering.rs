@@ -3,14 +3,14 @@
 
 use anyhow::Context as _;
 
-use crate::failure::refused;
-use crate::model::cluster::Cluster;
-use crate::model::path::RepoPath;
-use crate::model::yaml::has_same_values;
-use crate::render::overlay::{
+use leeward_core::failure::refused;
+use leeward_core::model::cluster::Cluster;
+use leeward_core::model::path::RepoPath;
+use leeward_core::model::yaml::has_same_values;
+use leeward_core::render::overlay::{
     ActivationMethod, Overlay, OverlayPlacement, patch_target, render_overlay,
 };
-use crate::render::yaml_edit::{self, PatchTarget};
+use leeward_core::render::yaml_edit::{self, PatchTarget};
 use crate::state::changes::{FileChanges, read_with_changes};
 use crate::workflow::recovery::overlay::editor::{PlannedOverlay, RootEditor};
 

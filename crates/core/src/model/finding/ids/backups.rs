@@ -86,7 +86,6 @@ findings! {
         action: "Add `--context NAME --read-secrets`, or `--credentials FILE`.",
     }
 
-    #[doc(hidden)]
     RESTORE_POINTS_KEPT = "restore-points-kept" {
         meaning: "Backups on an unused storage have to stay, for example for your retention or for a \
             Restore, so the cleanup waits.",

@@ -76,7 +76,6 @@ findings! {
         action: "Use the log of a newer backup.",
     }
 
-    #[doc(hidden)]
     RESTORE_INCOMPLETE = "restore-incomplete" {
         meaning: "A Restore has failed after it had stopped the cluster, and no backup has followed. \
             The data may be incomplete, and the cluster may have been left with one node and no proxy.",
