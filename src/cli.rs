@@ -25,7 +25,6 @@ mod preview;
 mod probe;
 mod publish;
 mod recovery;
-mod renamed_flags;
 mod repair_rules;
 mod repeat;
 mod rotation_rules;
@@ -55,7 +54,7 @@ pub(crate) use init::{InitArgs, RbacArgs, };
 pub(crate) use key::KeyArgs;
 pub(crate) use output::{Color, Format};
 pub(crate) use preview::PreviewArgs;
-pub(crate) use preview::{  SecretsArg};
+pub(crate) use preview::{ChangeArgs, LiveArgs, SecretsArg};
 pub(crate) use probe::ProbeArgs;
 pub(crate) use publish::{CommentArgs, PipelineArgs,  };
 pub(crate) use recovery::{

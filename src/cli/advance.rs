@@ -9,7 +9,6 @@ use super::ApiServerArgs;
 use super::build::BuilderArgs;
 use super::duration::seconds_in;
 use super::help::describe_context;
-use super::shared_variables::DryRunParser;
 use leeward_adapters::forge;
 
 /// Arguments of `advance`.
@@ -56,7 +55,7 @@ pub(crate) struct AdvanceArgs {
 #[command(next_help_heading = "Run")]
 pub(crate) struct AdvanceModeArgs {
     /// Show what would be done, and only fetch
-    #[arg(long, env = "LEEWARD_DRY_RUN", value_parser = DryRunParser)]
+    #[arg(long, env = "LEEWARD_DRY_RUN", value_parser = BoolishValueParser::new())]
     pub(crate) dry_run: bool,
 
     /// Repeat the run until a person has to approve or decide something

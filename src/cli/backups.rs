@@ -68,25 +68,13 @@ pub(crate) struct BackupsArgs {
     )]
     pub(crate) copy_to: Option<String>,
 
-    /// The older name of --copy-endpoint
-    #[arg(
-        long,
-        env = "LEEWARD_ENDPOINT",
-        value_name = "[STORAGE=]URL",
-        value_delimiter = ',',
-        help_heading = "Copy"
-    )]
-    #[arg(hide = true)]
-    pub(crate) endpoint: Vec<String>,
-
     /// Address at which the script reaches a storage, such as an Ingress, repeatable
     ///
     /// STORAGE is a storage of the cluster or TARGET, and stands for its whole server. Without it,
     /// the address is that of the server to copy from. Restore manifests keep the address that pods
-    /// use. --endpoint does the same.
+    /// use.
     #[arg(long, env = "LEEWARD_COPY_ENDPOINT", value_delimiter = ',')]
     #[arg(value_name = "[STORAGE=]URL", help_heading = "Copy")]
-    #[serde(skip)]
     pub(crate) copy_endpoint: Vec<String>,
 
     /// The GitOps repository, or a folder in it

@@ -8,7 +8,6 @@ use clap::builder::BoolishValueParser;
 use super::ApiServerArgs;
 use super::build::BuilderArgs;
 use super::help::describe_context;
-use super::shared_variables::DryRunParser;
 
 /// Arguments of `drill`.
 #[derive(Debug, Clone, Args)]
@@ -25,7 +24,7 @@ pub(crate) struct DrillArgs {
     pub(crate) wait: bool,
 
     /// Print the manifests, and change nothing
-    #[arg(long, env = "LEEWARD_DRY_RUN", value_parser = DryRunParser)]
+    #[arg(long, env = "LEEWARD_DRY_RUN", value_parser = BoolishValueParser::new())]
     pub(crate) dry_run: bool,
 
     /// The GitOps repository, or a folder in it

@@ -9,7 +9,7 @@ use clap::ArgMatches;
 use clap::error::ErrorKind;
 
 use super::matches::{find_on_command_line, is_on_command_line, is_set, long_name};
-use super::{renamed_flags, repair_rules, rotation_rules, shared_variables};
+use super::{repair_rules, rotation_rules, shared_variables};
 
 /// Returns the pairs of flags that cannot be used together.
 fn conflicts(command: &str) -> &'static [(&'static str, &'static str)] {
@@ -24,12 +24,10 @@ fn conflicts(command: &str) -> &'static [(&'static str, &'static str)] {
         "preview" => &[
             ("live", "context"),
             ("live", "kubeconfig"),
-            ("live", "dry_run"),
             ("live", "server_dry_run"),
             ("git_only", "live"),
             ("git_only", "context"),
             ("git_only", "kubeconfig"),
-            ("git_only", "dry_run"),
             ("git_only", "server_dry_run"),
         ],
         "check" => &[
@@ -130,7 +128,7 @@ const REQUIREMENTS: &[FlagRequirement] = &[
     },
     FlagRequirement {
         commands: &["verify"],
-        flags: &["test_storage", "storage"],
+        flags: &["test_storage"],
         needs: &["test_backup"],
     },
     FlagRequirement {
@@ -140,7 +138,7 @@ const REQUIREMENTS: &[FlagRequirement] = &[
     },
     FlagRequirement {
         commands: &["backups"],
-        flags: &["copy_endpoint", "endpoint"],
+        flags: &["copy_endpoint"],
         needs: &["copy_to"],
     },
     FlagRequirement {
@@ -175,7 +173,7 @@ const REQUIREMENTS: &[FlagRequirement] = &[
     },
     FlagRequirement {
         commands: &["key"],
-        flags: &["prefix", "region"],
+        flags: &["endpoint", "prefix", "region"],
         needs: &["bucket"],
     },
 ];
@@ -183,8 +181,8 @@ const REQUIREMENTS: &[FlagRequirement] = &[
 /// The required parts of the definition of a new storage, on S3 or on volumes.
 const NEW_STORAGE_FLAGS: [&str; 4] = ["bucket", "credentials_secret", "endpoint", "size"];
 
-/// In a command, the first flag has no effect together with the second. Released command lines may
-/// have both, so that is only a warning.
+/// In a command, the first flag has no effect together with the second. The command still
+/// does what was asked, so that is only a warning.
 const UNUSED_WITH: &[(&str, &str, &str)] = &[
     ("advance", "wait", "dry_run"),
     ("check", "read_secrets", "git_only"),
@@ -259,9 +257,6 @@ pub(super) fn find_variable_to_ignore(
     if let Some(flag) = shared_variables::find_variable_to_ignore(command, matches) {
         return Ok(Some(flag));
     }
-    if let Some(flag) = renamed_flags::find_variable_to_ignore(command, matches) {
-        return Ok(Some(flag));
-    }
     if let Some(flag) = repair_rules::find_variable_to_ignore(command, matches)? {
         return Ok(Some(flag));
     }
@@ -326,9 +321,9 @@ fn resolve_requirements(
         else {
             continue;
         };
-        // Without `--to`, `LEEWARD_ENDPOINT` is the only destination that the user named. Ignoring
-        // it could send the backups somewhere else, so report what is missing.
-        if flag_from_variable == "endpoint" && command != "backups" && !is_set(matches, "to") {
+        // Without `--to`, `LEEWARD_ENDPOINT` is the only destination that the user named for a
+        // recovery. Ignoring it could send the backups somewhere else, so report what is missing.
+        if flag_from_variable == "endpoint" && command != "key" && !is_set(matches, "to") {
             return Err(missing_flag_error(flag_from_variable, missing_flag));
         }
         // Other unused variables have no effect, so they can stay set.

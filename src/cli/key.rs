@@ -88,12 +88,9 @@ pub(crate) struct KeyArgs {
     /// address in Git]
     #[arg(long, env = "LEEWARD_LOCAL_ENDPOINT", value_name = "URL")]
     #[arg(help_heading = "Storage")]
-    #[serde(skip)]
     pub(crate) local_endpoint: Option<String>,
 
     /// Address of the new storage: `https://HOST[:PORT]`
-    ///
-    /// Without --bucket, this is the same as --local-endpoint.
     #[arg(
         long,
         env = "LEEWARD_ENDPOINT",

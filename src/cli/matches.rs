@@ -4,10 +4,7 @@
 use clap::ArgMatches;
 use clap::parser::ValueSource;
 
-use super::DryRunArg;
-
-/// Returns whether the command line or a variable sets a flag. `false` and `--dry-run none` count
-/// as not set.
+/// Returns whether the command line or a variable sets a flag. `false` counts as not set.
 pub(super) fn is_set(matches: &ArgMatches, flag: &str) -> bool {
     let is_given = matches.try_contains_id(flag).is_ok()
         && matches
@@ -16,10 +13,7 @@ pub(super) fn is_set(matches: &ArgMatches, flag: &str) -> bool {
     let is_false = matches
         .try_get_one::<bool>(flag)
         .is_ok_and(|value| value == Some(&false));
-    let is_no_dry_run = matches
-        .try_get_one(flag)
-        .is_ok_and(|value| value == Some(&DryRunArg::None));
-    is_given && !is_false && !is_no_dry_run
+    is_given && !is_false
 }
 
 pub(super) fn is_on_command_line(matches: &ArgMatches, flag: &str) -> bool {

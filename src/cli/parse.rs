@@ -11,7 +11,7 @@ use super::matches::{find_on_command_line, is_on_command_line, is_set, long_name
 use super::settings::has_secrets_flag;
 use super::shared_variables::{ignore_values_of_other_commands, ignore_variable};
 use super::{
-    ApiServerArgs, CommandArgs, CommandLine, DiagnoseArgs, DryRunArg, Format, PlanArgs,
+    ApiServerArgs, CommandArgs, CommandLine, DiagnoseArgs, Format, PlanArgs,
     ProposeArgs, RecoveryArgs, TypedCommand, VerifySecretsArg, repair_rules,
 };
 use leeward_core::model::incident::Stage;
@@ -105,7 +105,6 @@ impl CommandLine {
         line.has_secrets_flag = has_secrets_flag(matches);
         resolve_flags(&mut line.command, matches)
             .map_err(|error| add_usage(error, &mut program, name))?;
-        merge_renamed_flags(&mut line.command);
 
         // `LEEWARD_FORMAT` applies only to the commands that have that format.
         if !line.command.supports(line.format) && !is_on_command_line(matches, "format") {
@@ -189,10 +188,6 @@ fn resolve_flags(command: &mut CommandArgs, matches: &ArgMatches) -> Result<(), 
         CommandArgs::Propose(args) => resolve_propose(args, matches),
         CommandArgs::Backups(args) => {
             args.flag_without_context = find_flag_without_context(matches, &["copy_to"]);
-            // The variable names a new storage, which must not get the keys of the old one.
-            if !is_on_command_line(matches, "endpoint") {
-                args.endpoint.clear();
-            }
         }
         CommandArgs::Key(args) => {
             args.flag_without_context =
@@ -203,6 +198,9 @@ fn resolve_flags(command: &mut CommandArgs, matches: &ArgMatches) -> Result<(), 
             let is_typed = |flag| is_on_command_line(matches, flag);
             let keys = &mut args.keys;
             keys.are_files_from_variables = !is_typed("credentials") && !is_typed("ca_file");
+        }
+        CommandArgs::Verify(args) if args.live.read_secrets => {
+            args.live.secrets = VerifySecretsArg::Values;
         }
         CommandArgs::Diagnose(args) => {
             resolve_evidence(args, matches);
@@ -311,30 +309,3 @@ fn find_unused_probe_flag(args: &DiagnoseArgs, matches: &ArgMatches) -> Option<&
     find_on_command_line(matches, &unused_flags)
 }
 
-/// Copies the value of each renamed flag to the field of its older name, which the command reads.
-fn merge_renamed_flags(command: &mut CommandArgs) {
-    match command {
-        CommandArgs::Backups(args) if args.copy_to.is_some() => {
-            args.endpoint.append(&mut args.copy_endpoint);
-        }
-        CommandArgs::Key(args) if args.local_endpoint.is_some() => {
-            args.endpoint = args.local_endpoint.take();
-        }
-        CommandArgs::Preview(args) if args.live.server_dry_run => {
-            args.live.dry_run = DryRunArg::Server;
-        }
-        CommandArgs::Status(args) => args.forge.pr |= args.forge.show_pr,
-        CommandArgs::Verify(args) => {
-            if let Some(seconds) = args.wait.wait_timeout {
-                args.wait.timeout = seconds;
-            }
-            if args.backup.test_storage.is_some() {
-                args.backup.storage = args.backup.test_storage.take();
-            }
-            if args.live.read_secrets {
-                args.live.secrets = VerifySecretsArg::Values;
-            }
-        }
-        _ => {}
-    }
-}

@@ -96,14 +96,9 @@ pub(crate) struct LiveArgs {
     #[arg(long, env = "LEEWARD_CONTROLLER")]
     pub(crate) controller: Option<ApplyMethod>,
 
-    /// The older name of --server-dry-run
-    #[arg(long, env = "LEEWARD_DRY_RUN", value_enum, default_value_t = DryRunArg::None)]
-    #[arg(hide = true)]
-    pub(crate) dry_run: DryRunArg,
-
     /// Compare the prediction with a dry run on the API server
     ///
-    /// This needs the right to `patch`. `--dry-run server` does the same.
+    /// This needs the right to `patch`.
     #[arg(long, env = "LEEWARD_SERVER_DRY_RUN", value_parser = BoolishValueParser::new())]
     pub(crate) server_dry_run: bool,
 
@@ -116,14 +111,6 @@ pub(crate) struct LiveArgs {
     /// Version of the operator, if the cluster does not serve the schemas of its kinds
     #[arg(long, env = "LEEWARD_OPERATOR_VERSION", value_name = "VERSION")]
     pub(crate) operator_version: Option<String>,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub(crate) enum DryRunArg {
-    /// Predict from the live objects
-    None,
-    /// Ask the API server too, and show any difference
-    Server,
 }
 
 /// How much of each Secret `preview` may read.

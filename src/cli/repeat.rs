@@ -4,7 +4,6 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::command_line::PROGRAM;
-use super::renamed_flags::use_new_names;
 use leeward_core::redact;
 use leeward_core::suggestion::{Arguments, Subcommand, placeholder};
 
@@ -15,10 +14,9 @@ use leeward_core::suggestion::{Arguments, Subcommand, placeholder};
 /// ids.
 pub(crate) fn repeat_flags(subcommand: Subcommand, args: &impl Serialize) -> Arguments {
     // Serializing fails for a path that is not UTF-8. A placeholder shows that flags are missing.
-    let Ok(mut fields) = serde_json::to_value(args) else {
+    let Ok(fields) = serde_json::to_value(args) else {
         return Arguments::new().operand(placeholder("..."));
     };
-    use_new_names(subcommand.name(), &mut fields);
 
     let accepted_args = PROGRAM
         .find_subcommand(subcommand.name())

@@ -3,9 +3,7 @@
 //! Pipelines set a variable once for all jobs. A value that is meant for one command must neither
 //! stop another command, nor let it read or write more.
 
-use std::ffi::OsStr;
-
-use clap::builder::{BoolishValueParser, PossibleValue, Resettable, TypedValueParser};
+use clap::builder::Resettable;
 use clap::parser::ValueSource;
 use clap::{Arg, ArgMatches, Command};
 
@@ -14,7 +12,7 @@ use crate::state::credentials_file::CredentialsFile;
 
 /// The flags that fall back to their default if only another command accepts their variable's
 /// value. Do not add a flag that limits a run, such as `--cluster`.
-const FLAGS_WITH_FALLBACK: [&str; 3] = ["dry_run", "secrets", "timeout"];
+const FLAGS_WITH_FALLBACK: [&str; 2] = ["secrets", "timeout"];
 
 pub(super) fn ignore_variable(arg: Arg) -> Arg {
     arg.env(Resettable::Reset)
@@ -77,31 +75,5 @@ pub(super) fn find_variable_to_ignore(command: &str, matches: &ArgMatches) -> Op
             Some("pr")
         }
         _ => None,
-    }
-}
-
-/// Parses `LEEWARD_DRY_RUN` for `advance`. The value `server` of `preview` counts as true, because
-/// a request for any kind of dry run must not lead to a write.
-#[derive(Clone)]
-pub(super) struct DryRunParser;
-
-impl TypedValueParser for DryRunParser {
-    type Value = bool;
-
-    fn parse_ref(
-        &self,
-        command: &Command,
-        arg: Option<&Arg>,
-        value: &OsStr,
-    ) -> Result<bool, clap::Error> {
-        if value == "server" {
-            return Ok(true);
-        }
-        BoolishValueParser::new().parse_ref(command, arg, value)
-    }
-
-    fn possible_values(&self) -> Option<Box<dyn Iterator<Item = PossibleValue> + '_>> {
-        let values: Vec<_> = BoolishValueParser::new().possible_values()?.collect();
-        Some(Box::new(values.into_iter()))
     }
 }

@@ -106,14 +106,7 @@ pub(crate) struct StatusKeyArgs {
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Pull request")]
 pub(crate) struct StatusForgeArgs {
-    /// The older name of --show-pr
-    #[arg(long, env = "LEEWARD_PR", value_parser = BoolishValueParser::new())]
-    #[arg(hide = true)]
-    pub(crate) pr: bool,
-
     /// Show the pull request of each branch
-    ///
-    /// --pr does the same.
     #[arg(long, env = "LEEWARD_SHOW_PR", value_parser = BoolishValueParser::new())]
     pub(crate) show_pr: bool,
 

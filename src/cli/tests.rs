@@ -1,9 +1,10 @@
 //! Checks the conventions that all flags follow.
 
+use clap::error::ErrorKind;
 use clap::{Arg, ArgAction, Command, CommandFactory as _};
 
 use super::shared_variables::ignore_variable;
-use super::{CommandArgs, CommandLine, DryRunArg, repeat_flags};
+use super::{CommandArgs, CommandLine, repeat_flags};
 use leeward_core::suggestion::{Subcommand, writing_flags};
 
 fn all_flags() -> Vec<Arg> {
@@ -92,7 +93,7 @@ fn parse(line: &str) -> CommandArgs {
 }
 
 #[test]
-fn suggested_commands_repeat_a_renamed_flag_under_its_new_name() {
+fn suggested_commands_repeat_the_typed_flags() {
     let repeat = |line: &str| match parse(line) {
         CommandArgs::Backups(args) => repeat_flags(Subcommand::Backups, &args),
         CommandArgs::Key(args) => repeat_flags(Subcommand::Key, &args),
@@ -102,15 +103,14 @@ fn suggested_commands_repeat_a_renamed_flag_under_its_new_name() {
         other => panic!("{other:?}"),
     };
 
-    for (command, new, older) in [
-        ("backups --copy-to b", "--copy-endpoint a", "--endpoint a"),
-        ("key --credentials f", "--local-endpoint a", "--endpoint a"),
-        ("verify --test-backup", "--test-storage a", "--storage a"),
-        ("verify", "--wait-timeout 5", "--timeout 5"),
+    for (command, flag) in [
+        ("backups --copy-to b", "--copy-endpoint a"),
+        ("key --credentials f", "--local-endpoint a"),
+        ("verify --test-backup", "--test-storage a"),
+        ("verify", "--wait-timeout 5"),
     ] {
-        let repeated = repeat(&format!("leeward {command} {older}"));
-        assert_eq!(repeated, repeat(&format!("leeward {command} {new}")));
-        assert!(repeated.to_string().contains(new), "{repeated}");
+        let repeated = repeat(&format!("leeward {command} {flag}"));
+        assert!(repeated.to_string().contains(flag), "{repeated}");
     }
 
     assert_eq!(
@@ -123,9 +123,11 @@ fn suggested_commands_repeat_a_renamed_flag_under_its_new_name() {
 }
 
 #[test]
-fn server_dry_run_selects_the_dry_run_of_a_preview() {
-    let command = parse("leeward preview --server-dry-run");
-    assert!(
-        matches!(command, CommandArgs::Preview(args) if args.live.dry_run == DryRunArg::Server)
-    );
+fn key_takes_an_endpoint_only_for_a_new_storage() {
+    let args = ["leeward", "key", "--credentials", "f", "--endpoint", "a"];
+
+    let error = parse_without_variables(&args).unwrap_err();
+
+    assert_eq!(error.kind(), ErrorKind::MissingRequiredArgument);
 }
+

@@ -5,7 +5,7 @@ use clap::{Arg, ArgMatches, Command};
 
 use super::command_line::PROGRAM;
 use super::matches::{is_on_command_line, long_name};
-use super::{flag_rules, renamed_flags};
+use super::flag_rules;
 use leeward_core::redact::{redact_url_credentials, sanitize_line};
 use leeward_core::suggestion::{Arguments, Flag, Subcommand, SuggestedCommand};
 
@@ -69,12 +69,10 @@ impl TypedCommand {
         };
 
         let is_corrected = |name: &str| correction.has_flag(name);
-        let older_names = renamed_flags::older_names(&self.name, is_corrected);
         let excluded: Vec<&str> = self
             .flags
             .flag_names()
             .filter(|name| flag_rules::excludes(&self.name, name, is_corrected))
-            .chain(older_names.iter().map(String::as_str))
             .collect();
         Some(
             command

@@ -137,16 +137,8 @@ pub(crate) struct BackupArgs {
     #[arg(long, env = "LEEWARD_BACKUP", value_name = "NAME")]
     pub(crate) backup: Option<String>,
 
-    /// The older name of --test-storage
-    #[arg(long, env = "LEEWARD_STORAGE", value_name = "NAME")]
-    #[arg(hide = true)]
-    pub(crate) storage: Option<String>,
-
     /// Storage for the test backup [default: the first one that a moved schedule writes to]
-    ///
-    /// --storage does the same.
     #[arg(long, env = "LEEWARD_TEST_STORAGE", value_name = "NAME")]
-    #[serde(skip)]
     pub(crate) test_storage: Option<String>,
 
     /// Download every chunk of the backup and verify its checksum
@@ -179,19 +171,12 @@ pub(crate) struct BackupArgs {
 #[derive(Debug, Clone, Args, Serialize)]
 #[command(next_help_heading = "Waiting")]
 pub(crate) struct WaitArgs {
-    /// The older name of --wait-timeout
-    #[arg(long, env = "LEEWARD_TIMEOUT", value_name = "DURATION")]
-    #[arg(default_value_t = 1800, value_parser = seconds_in(0..=604_800))]
-    #[arg(hide = true)]
-    pub(crate) timeout: u64,
-
-    /// Stop waiting after this time; 0 checks only once [default: 1800]
+    /// Stop waiting after this time; 0 checks only once
     ///
-    /// The limit applies to all clusters together. --timeout does the same.
+    /// The limit applies to all clusters together.
     #[arg(long, env = "LEEWARD_WAIT_TIMEOUT", value_name = "TIME")]
-    #[arg(value_parser = seconds_in(0..=604_800))]
-    #[serde(skip)]
-    pub(crate) wait_timeout: Option<u64>,
+    #[arg(default_value_t = 1800, value_parser = seconds_in(0..=604_800))]
+    pub(crate) wait_timeout: u64,
 
     /// Ask Flux or Argo CD to sync now, by an annotation on its object
     #[arg(long, env = "LEEWARD_RECONCILE", value_parser = BoolishValueParser::new())]

@@ -40,7 +40,7 @@ pub(super) fn run(
         storages: args.storage.clone(),
         copy_to: args.copy_to.clone(),
         delete_script: args.delete_script.clone(),
-        endpoints: args.endpoint.clone(),
+        endpoints: args.copy_endpoint.clone(),
         reads_secrets: args.read_secrets,
         access: args.api_server.to_kube_options(timeout),
         repository: repository_options(args),

@@ -66,19 +66,13 @@ fn check_key_file(args: &KeyArgs) -> Result<(), Failure> {
 
 fn to_request(args: &KeyArgs) -> KeyRequest {
     // The report suggests a `leeward propose` command. Pass the repository and the target on to it.
-    let mut propose_flags = repeat_flags(Subcommand::Propose, args).without(&[
+    let propose_flags = repeat_flags(Subcommand::Propose, args).without(&[
         "--storage",
         "--context",
         "--kubeconfig",
         "--timeout",
         "--cluster",
     ]);
-
-    // Without `--bucket`, the storage is defined in Git, and `--endpoint` is only its address from
-    // this machine. `propose` would take that flag for the definition of a new storage.
-    if args.bucket.is_none() {
-        propose_flags = propose_flags.without(&["--endpoint"]);
-    }
 
     let mut provide_flags = repeat_flags(Subcommand::Key, args).without(&["--revoke"]);
     if args.credentials.as_os_str().is_empty() && !args.pr {
@@ -119,7 +113,7 @@ fn to_request(args: &KeyArgs) -> KeyRequest {
             diagnosis: None,
         }),
         lifetime_days: args.expires,
-        endpoint: args.endpoint.clone(),
+        local_endpoint: args.local_endpoint.clone(),
         ca_file: args.ca_file.clone(),
         provide_flags,
         propose_flags,

@@ -10,7 +10,7 @@ use super::CommandOutput;
 use super::comment::CommentStep;
 use super::outputs::{self, StepOutputs, StepResult};
 use super::session::Session;
-use crate::cli::{DryRunArg, Format, PreviewArgs, SecretsArg};
+use crate::cli::{Format, PreviewArgs, SecretsArg};
 use leeward_core::report::Report as _;
 use crate::state::{RepositoryOptions, Workspace};
 use crate::workflow::preview::{self, LiveOptions, PreviewRequest, SecretAccess};
@@ -128,7 +128,7 @@ fn to_request(args: &PreviewArgs) -> PreviewRequest {
             files: live.live.clone(),
             access: live.api_server.to_kube_options(build.timeout),
             controller: live.controller,
-            server_dry_run: live.dry_run == DryRunArg::Server,
+            server_dry_run: live.server_dry_run,
             secrets: match live.secrets {
                 SecretsArg::None => SecretAccess::None,
                 SecretsArg::Metadata => SecretAccess::Metadata,

@@ -131,7 +131,7 @@ fn to_request(args: &StatusArgs) -> StatusRequest {
             .then(|| args.api_server.to_kube_options(timeout)),
         keys: to_key_options(args),
         pull_requests: PullRequestLookup {
-            is_enabled: args.forge.pr,
+            is_enabled: args.forge.show_pr,
             remote: args.forge.remote.clone(),
             forge: args.forge.forge,
             timeout,

@@ -99,7 +99,7 @@ fn to_request(args: &VerifyArgs) -> VerifyRequest {
         remote: args.comment.remote.clone(),
 
         poll: to_poll_options(args),
-        timeout: Duration::from_secs(wait.timeout),
+        timeout: Duration::from_secs(wait.wait_timeout),
         depth: if backup.deep {
             Depth::Deep
         } else {
@@ -134,7 +134,7 @@ fn to_poll_options(args: &VerifyArgs) -> PollOptions {
             None if backup.test_backup => BackupSelection::Test,
             None => BackupSelection::Existing,
         },
-        storage: backup.storage.clone(),
+        storage: backup.test_storage.clone(),
     }
 }
 

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use leeward_adapters::builder::{Builder, BuilderChoice};
-use leeward_core::next_step::{FlagOrder, Invocation};
+use leeward_core::next_step::{Invocation};
 use leeward_core::suggestion::{Hint, SuggestedCommand};
 
 /// The GitOps repository and the revision to read.
@@ -23,8 +23,8 @@ impl RepositoryOptions {
     }
 
     /// Returns an invocation whose commands use this repository.
-    pub(crate) fn invocation(&self, order: FlagOrder) -> Invocation<'_> {
-        Invocation::new(&self.path, self.base.as_deref(), order)
+    pub(crate) fn invocation(&self) -> Invocation<'_> {
+        Invocation::new(&self.path, self.base.as_deref())
     }
 
     /// Points a hint at this repository, if it needs one.

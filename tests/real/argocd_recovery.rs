@@ -33,7 +33,7 @@ pub(crate) fn completes_a_failover_with_argo_cd(testbed: &Testbed) {
     env.merge_protect();
 
     // Argo CD has not refreshed yet, so it reports the previous commit as Synced.
-    let before_refresh = env.verify(&["--timeout", "0"]);
+    let before_refresh = env.verify(&["--wait-timeout", "0"]);
     before_refresh.assert_check(
         FOUND,
         "applied",

@@ -163,7 +163,7 @@ pub(crate) fn an_incident_keeps_two_sites_with_the_same_names_apart(testbed: &Te
         REFUSED,
         "verify --cluster us:shop/db --context eu --test-backup",
     );
-    let verdict = incident.run(FOUND, "verify --cluster us:shop/db --timeout 0");
+    let verdict = incident.run(FOUND, "verify --cluster us:shop/db --wait-timeout 0");
     // There is no backup yet, so `verify` as a whole does not pass. Its third check, `intended`,
     // compares the live cluster with Git, and passes only on the right site.
     let intended_check = &verdict["checks"][2];

@@ -5,7 +5,7 @@ use leeward_adapters::forge::ForgeKind;
 use leeward_adapters::kubernetes::KubeOptions;
 use leeward_core::model::cluster::{Cluster, ClusterId};
 use leeward_core::model::incident::{Incident, Stage};
-use leeward_core::next_step::{FlagOrder, Invocation, Keys, Proposal, Step, Verification};
+use leeward_core::next_step::{Invocation, Keys, Proposal, Step, Verification};
 use leeward_core::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand, placeholder};
 use crate::workflow::keys::has_same_key_source;
 
@@ -122,7 +122,7 @@ impl Snapshot<'_> {
             access: access.to_flags(),
             opens_pull_request: true,
             forge: self.forge_flags(),
-            ..self.request.repository.invocation(FlagOrder::Standard)
+            ..self.request.repository.invocation()
         }
     }
 

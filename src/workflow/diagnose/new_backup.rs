@@ -6,7 +6,7 @@ use super::DiagnosisOptions;
 use leeward_core::diagnose::Observed;
 use leeward_core::model::incident::{Incident, Stage};
 use leeward_core::model::object::{BACKUP_KIND, PXC_GROUP};
-use leeward_core::next_step::{BackupChoice, FlagOrder, Keys, Step, Verification};
+use leeward_core::next_step::{BackupChoice, Keys, Step, Verification};
 use crate::state::Workspace;
 use crate::state::credentials_file::find_key_file;
 use leeward_core::suggestion::{Arguments, Flag, SuggestedCommand, placeholder};
@@ -61,7 +61,7 @@ fn take_test_backup(
         },
         ..Verification::default()
     });
-    let invocation = options.repository.invocation(FlagOrder::Diagnosis);
+    let invocation = options.repository.invocation();
     Some(invocation.command(&step))
 }
 

@@ -4,14 +4,14 @@ use super::evidence::CollectedEvidence;
 use super::{DiagnosisOptions, DiagnosisSubject, ProbeScope};
 use leeward_core::model::cluster::Cluster;
 use leeward_core::next_step::diagnose::{DiagnoseRun, ProbeChoices};
-use leeward_core::next_step::{FlagOrder, Invocation};
+use leeward_core::next_step::{Invocation};
 use leeward_adapters::s3::{S3Location, TlsTrust};
 
 /// Returns the settings for the suggested command. That command opens a pull request only after the
 /// diagnosis of a live cluster, because a log may belong to another repository than the one in the
 /// working directory.
 pub(super) fn invocation(options: &DiagnosisOptions, is_on_forge: bool) -> Invocation<'_> {
-    let mut invocation = options.repository.invocation(FlagOrder::Diagnosis);
+    let mut invocation = options.repository.invocation();
     if options.live.is_some() {
         invocation.opens_pull_request = is_on_forge;
         invocation.access = options.access_flags.clone();

@@ -20,7 +20,7 @@ pub(crate) struct KeyRequest {
     /// The days until a created key expires.
     pub(crate) lifetime_days: Option<u16>,
     /// The address of the storage from this machine, if it differs from that in Git.
-    pub(crate) endpoint: Option<String>,
+    pub(crate) local_endpoint: Option<String>,
     pub(crate) ca_file: Option<PathBuf>,
     /// The flags of a suggested `leeward key` that repeats this request without `--revoke`.
     pub(crate) provide_flags: Arguments,

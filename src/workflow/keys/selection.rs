@@ -65,7 +65,7 @@ pub(super) fn resolve_scope<'a>(
 
     if let Some(git) = &git {
         add_key_users(&mut scope, git)?;
-        if request.endpoint.is_none() {
+        if request.local_endpoint.is_none() {
             admins::check_confirmed(&scope, workspace.base()?.clusters()?)?;
         }
     }
@@ -148,7 +148,7 @@ fn apply_connection_settings(
 ) -> anyhow::Result<()> {
     let ca_pem = read_ca_file(request.ca_file.as_deref())?;
     let endpoint = request
-        .endpoint
+        .local_endpoint
         .as_deref()
         .map(Endpoint::parse)
         .transpose()

@@ -7,7 +7,7 @@ use leeward_adapters::kubernetes::KubeOptions;
 use leeward_core::lifecycle;
 use leeward_core::model::cluster::ClusterId;
 use leeward_core::next_step::recovery::step_after_merge;
-use leeward_core::next_step::{FlagOrder, Keys};
+use leeward_core::next_step::{Keys};
 use leeward_core::plan::ClusterPlan;
 use leeward_core::report::FollowUp;
 use crate::state::RepositoryOptions;
@@ -24,7 +24,7 @@ pub(super) fn carry_flags(
     cluster: &ClusterId,
 ) {
     let Hint::Command(command) = hint else { return };
-    let mut invocation = request.repository.invocation(FlagOrder::Plan);
+    let mut invocation = request.repository.invocation();
     invocation.opens_pull_request = recovery.is_on_forge;
     if let Some(access) = &request.access {
         invocation.access = access.to_flags_for(recovery.config.own_context(cluster));
@@ -119,7 +119,7 @@ fn verify_command(
     let mut contexts = plans.map(|plan| recovery.config.own_context(&plan.cluster.id));
     let first_context = contexts.next()?;
 
-    let mut invocation = repository.invocation(FlagOrder::Plan);
+    let mut invocation = repository.invocation();
     if let Some(access) = access {
         invocation.access = access.to_flags_for(first_context);
     }

@@ -19,7 +19,7 @@ use leeward_core::model::finding::Finding;
 use leeward_core::model::incident::{Action, Incident, Stage};
 use leeward_core::model::repair::RepairSettings;
 use leeward_core::next_step::status::{IncidentProgress, StageEvidence, StatusRow, list_commands};
-use leeward_core::next_step::{FlagOrder, Invocation, Step};
+use leeward_core::next_step::{Invocation, Step};
 use leeward_core::redact;
 use leeward_core::report::{ClockReport, IncidentGitState, IncidentStatus, LiveStatus};
 use crate::state::incidents::{
@@ -90,13 +90,13 @@ impl StatusSources<'_> {
     }
 
     pub(super) fn list_next_commands(&self, rows: &[StatusRow<'_>]) -> Vec<Hint> {
-        let mut invocation = self.request.repository.invocation(FlagOrder::StatusSummary);
+        let mut invocation = self.request.repository.invocation();
         invocation.access = self.live.requested_flags();
         list_commands(rows, self.merged_incidents.iter(), &invocation)
     }
 
     fn invocation(&self, incident: &Incident) -> Invocation<'_> {
-        let invocation = self.request.repository.invocation(FlagOrder::StatusRow);
+        let invocation = self.request.repository.invocation();
         invocation.with_access(self.live.access_flags(incident, &self.roots))
     }
 

@@ -112,8 +112,7 @@ pub(super) fn cluster_report(
 /// Adapts the hint of a check to this run. Returns `None` if it would not help.
 fn adapt_hint(hint: Hint, options: &PollOptions, repository: &RepositoryOptions) -> Option<Hint> {
     if let Hint::Flags(flags) = &hint {
-        // In `verify`, `--timeout` limits the whole wait, so it does not help with one slow
-        // request.
+        // `verify` has no flag that gives one slow request more time.
         if flags.has_flag(Flag::TIMEOUT) || (flags.has_flag(Flag::RECONCILE) && options.reconcile) {
             return None;
         }

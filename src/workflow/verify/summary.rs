@@ -7,7 +7,7 @@ use leeward_core::integrity::Restorability;
 use leeward_adapters::kubernetes::ReadDetail;
 use leeward_core::lifecycle::IncidentState;
 use leeward_core::next_step::verify::{ClusterResult, VerifyRun};
-use leeward_core::next_step::{BackupChoice, FlagOrder, Invocation, Keys};
+use leeward_core::next_step::{BackupChoice, Invocation, Keys};
 use leeward_core::suggestion::Flag;
 
 /// `polled` has the clusters with a verdict, and must not be empty.
@@ -34,7 +34,7 @@ pub(super) fn summarize<'a>(
                 .with_each(&request.poll.overrides.operator_version),
             opens_pull_request: forge_flags.is_some(),
             forge: forge_flags.unwrap_or_default(),
-            ..query.repository.invocation(FlagOrder::Standard)
+            ..query.repository.invocation()
         },
         incident: &run.incident_id,
         stage: query.stage,

@@ -71,12 +71,6 @@ fn a_dry_run_changes_nothing() {
         assert!(run.stdout.contains(expected), "{run:?}");
         assert_eq!(world.contents(), contents);
 
-        // This value is meant for `preview`.
-        let mut command = world.command(&["advance"]);
-        let output = command.env("LEEWARD_DRY_RUN", "server").output().unwrap();
-        assert!(output.status.success(), "{output:?}");
-        assert_eq!(world.contents(), contents);
-
         world.advance();
         if !world.open_pulls().is_empty() {
             world.merge_and_apply();

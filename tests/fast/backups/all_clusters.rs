@@ -1,4 +1,4 @@
-//! `backups` on two sites: the list of all clusters, the deletion commands and `--endpoint`.
+//! `backups` on two sites: the list of all clusters, the deletion commands and `--copy-endpoint`.
 
 use serde_json::json;
 
@@ -140,10 +140,10 @@ fn a_storage_that_no_cluster_has_is_refused() {
 
 #[test]
 fn a_local_endpoint_applies_to_the_copy_but_not_to_its_manifests() {
-    let (live, old_endpoint) = after_move();
+    let (live, _) = after_move();
     let (source, target) = (FakeS3::start(), dead_endpoint());
     let copy = "backups --cluster us:shop/db --copy-to new";
-    let flags = format!("--endpoint {} --endpoint new={target}", source.endpoint());
+    let flags = format!("--copy-endpoint {} --copy-endpoint new={target}", source.endpoint());
     let script = live
         .run(&format!("{copy} {flags} --read-secrets"))
         .success()
@@ -172,18 +172,7 @@ fn a_local_endpoint_applies_to_the_copy_but_not_to_its_manifests() {
         "the check reads the local address"
     );
 
-    // The variable names the storage of a new target.
-    let args: Vec<&str> = copy.split(' ').collect();
-    let run = (live.sites.repo).leeward_with_env(&args, &[("LEEWARD_ENDPOINT", &target)]);
-    assert!(
-        run.stdout.contains(&old_endpoint) && !run.stdout.contains(&target),
-        "{run:?}"
-    );
-
-    let variables = [("LEEWARD_ENDPOINT", target.as_str())];
-    (live.sites.repo.leeward_with_env(&["backups"], &variables)).success();
-
     for value in [format!("nas={target}"), format!("{target}/bucket")] {
-        assert_eq!(live.run(&format!("{copy} --endpoint {value}")).code, USAGE);
+        assert_eq!(live.run(&format!("{copy} --copy-endpoint {value}")).code, USAGE);
     }
 }

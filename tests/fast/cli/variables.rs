@@ -129,7 +129,7 @@ fn a_value_that_no_command_accepts_is_a_usage_error() {
     let repo = TestRepo::empty();
     for (command, variable) in [
         ("advance", "LEEWARD_DRY_RUN"),
-        ("preview", "LEEWARD_DRY_RUN"),
+        ("preview", "LEEWARD_SERVER_DRY_RUN"),
         ("verify", "LEEWARD_SECRETS"),
         ("plan", "LEEWARD_TIMEOUT"),
     ] {
@@ -154,27 +154,16 @@ fn git_only_overrides_the_variable_for_the_context() {
 }
 
 #[test]
-fn the_variable_of_a_new_name_overrides_the_older_variable_but_not_the_older_flag() {
+fn status_ignores_the_variable_that_makes_propose_open_a_pull_request() {
     // Without a remote, looking for pull requests changes the result.
     let repo = TestRepo::gitops();
     repo.leeward(&FAILOVER).success();
     let without_lookup = repo.leeward(&["status"]);
-    let with_lookup = repo.leeward(&["status", "--show-pr"]);
-    assert_ne!(with_lookup, without_lookup);
+    assert_ne!(repo.leeward(&["status", "--show-pr"]), without_lookup);
 
-    let variables = [("LEEWARD_PR", "true"), ("LEEWARD_SHOW_PR", "false")];
-    assert_eq!(
-        repo.leeward_with_env(&["status"], &variables[..1]),
-        with_lookup
-    );
-    assert_eq!(
-        repo.leeward_with_env(&["status"], &variables),
-        without_lookup
-    );
-    assert_eq!(
-        repo.leeward_with_env(&["status", "--pr"], &variables),
-        with_lookup
-    );
+    let run = repo.leeward_with_env(&["status"], &[("LEEWARD_PR", "true")]);
+
+    assert_eq!(run, without_lookup);
 }
 
 #[test]

@@ -4,9 +4,6 @@
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::PathBuf;
 
-use clap::Parser as _;
-use leeward::cli::Cli;
-use leeward_core::suggestion::{Hint, Writes};
 use serde_json::{Value, json};
 
 use crate::support::exit_code::{EXTERNAL, FOUND, REFUSED};
@@ -192,34 +189,14 @@ fn a_deleted_key_is_not_created_again() {
     assert_eq!(storage.count_requests(starts_with(CREATE_KEY)), 0);
 }
 
-/// A suggested command declares what it writes to, but a hint does not print that. So this test
-/// calls the library instead of the binary.
 #[test]
-fn the_suggested_rerun_declares_that_it_writes_to_the_storage() {
-    let (repo, storage) = repo_with_minio(Some(Response::new(503, "{\"Code\":\"SlowDown\"}")));
-    let admin_file = repo.temp_dir().join("admin.env");
-    std::fs::write(&admin_file, KEY_FILE).unwrap();
-    let cli = Cli::try_parse_from([
-        "leeward",
-        "key",
-        "--to=minio-b",
-        "--bucket=backups",
-        &format!("--endpoint={}", storage.endpoint()),
-        &format!("--credentials={}", key_file(&repo).display()),
-        &format!("--admin-credentials={}", admin_file.display()),
-    ])
-    .unwrap();
+fn a_busy_server_gives_the_command_to_run_again() {
+    let (repo, _storage) = repo_with_minio(Some(Response::new(503, "{\"Code\":\"SlowDown\"}")));
 
-    let error = leeward::commands::run(&cli, jiff::Timestamp::UNIX_EPOCH, &|_| {}).unwrap_err();
+    let run = run_key(&repo, &[]);
 
-    let Some(Hint::Command(rerun)) = leeward_core::failure::hint_of(&error) else {
-        panic!("{error:?}")
-    };
-    assert_eq!(rerun.args()[..2], ["leeward", "key"]);
-    assert_eq!(
-        rerun.writes(),
-        Some([Writes::Files, Writes::Storage].into())
-    );
+    assert_eq!(run.code, EXTERNAL, "{run:?}");
+    assert!(run.stderr.contains("hint: leeward key "), "{run:?}");
 }
 
 #[test]

@@ -550,8 +550,8 @@ fn live_files_conflict_with_cluster_flags_but_not_with_their_variables() {
     assert_eq!(run.stdout.as_str(), "", "{}", run.stderr);
     assert!(run.stderr.starts_with(expected), "{}", run.stderr);
 
-    let run = preview(&repo, &["--head", BRANCH, "--dry-run", "server"]);
-    let expected = "error: the argument '--live' cannot be used with '--dry-run'\n";
+    let run = preview(&repo, &["--head", BRANCH, "--server-dry-run"]);
+    let expected = "error: the argument '--live' cannot be used with '--server-dry-run'\n";
     assert_eq!(run.code, USAGE, "{}", run.stderr);
     assert_eq!(run.stdout.as_str(), "", "{}", run.stderr);
     assert!(run.stderr.starts_with(expected), "{}", run.stderr);

@@ -155,7 +155,7 @@ fn a_password_in_a_controller_message_is_masked() {
         });
     });
 
-    let run = fixture.verify(&["--timeout", "3"]);
+    let run = fixture.verify(&["--wait-timeout", "3"]);
     assert!(
         run.stdout
             .contains("GitOperationFailed: failed to checkout:"),

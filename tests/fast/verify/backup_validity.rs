@@ -28,7 +28,7 @@ fn merged_at(date: &str) -> IncidentFixture {
 fn backup_check(fixture: &IncidentFixture, now: &str, flags: &[&str]) -> ReportedCheck {
     let run = fixture.verify_at(
         now,
-        &[&["--timeout", "0", "--format", "json"], flags].concat(),
+        &[&["--wait-timeout", "0", "--format", "json"], flags].concat(),
     );
     find_check(&run, "backup")
 }

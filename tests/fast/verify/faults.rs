@@ -46,7 +46,7 @@ fn a_hanging_server_delays_the_run_by_one_poll_at_most() {
         "verify",
         "--kubeconfig",
         "../silent",
-        "--timeout",
+        "--wait-timeout",
         "1",
         "--format",
         "json",
@@ -102,7 +102,7 @@ fn a_timeout_reports_the_check_that_is_still_waiting() {
     fixture.api.change(CLUSTER_PATH, |cluster| {
         cluster["status"]["state"] = "initializing".into();
     });
-    let run = fixture.verify(&["--timeout", "2"]);
+    let run = fixture.verify(&["--wait-timeout", "2"]);
 
     // On a busy machine, the first poll may use up the timeout, and then no progress is printed.
     let progress = "observed: the cluster is initializing, observedGeneration 2 = generation\n";
@@ -180,7 +180,7 @@ fn a_revert_during_the_run_fails_this_run_and_the_next() {
 #[test]
 fn the_next_run_follows_the_backup_of_a_run_that_timed_out() {
     let fixture = IncidentFixture::applied();
-    let interrupted = fixture.verify(&["--test-backup", "--timeout", "0"]);
+    let interrupted = fixture.verify(&["--test-backup", "--wait-timeout", "0"]);
     assert_eq!(interrupted.code, FOUND);
 
     fixture.api.change(TEST_BACKUP_PATH, |backup| {
@@ -230,7 +230,7 @@ fn a_lost_create_response_does_not_lead_to_a_second_backup() {
             backup["status"] = json!({"state": "Running"});
         }
     });
-    let run = fixture.verify(&["--test-backup", "--timeout", "8", "--format", "json"]);
+    let run = fixture.verify(&["--test-backup", "--wait-timeout", "8", "--format", "json"]);
     assert_eq!(run.code, FOUND, "{run:?}");
     assert_eq!(find_check(&run, "backup").outcome, "waiting", "{run:?}");
     assert_eq!(fixture.api.writes(), [post]);

@@ -123,12 +123,12 @@ fn conflicting_or_incomplete_flags_are_usage_errors() {
         )
     );
 
-    let storage_alone = fixture.verify(&["--storage", "minio-b-daily"]);
+    let storage_alone = fixture.verify(&["--test-storage", "minio-b-daily"]);
     assert_eq!(
         code_and_first_line(storage_alone),
         (
             USAGE,
-            "error: the argument '--storage' needs '--test-backup'".to_owned()
+            "error: the argument '--test-storage' needs '--test-backup'".to_owned()
         )
     );
 
@@ -141,7 +141,7 @@ fn conflicting_or_incomplete_flags_are_usage_errors() {
         )
     );
 
-    let huge_timeout = fixture.verify(&["--timeout", "9999999"]);
+    let huge_timeout = fixture.verify(&["--wait-timeout", "9999999"]);
     assert_eq!(huge_timeout.code, USAGE);
 }
 
@@ -151,7 +151,7 @@ fn an_unrelated_storage_or_missing_input_is_refused_before_any_request() {
     let expected = "error: a backup on `archive` proves nothing here, only one on `minio-b-daily`, `minio-b-weekly`, `minio-a`\nhint: --test-storage minio-b-daily\n";
     assert_refused(
         &fixture,
-        &["--test-backup", "--storage", "archive"],
+        &["--test-backup", "--test-storage", "archive"],
         REFUSED,
         expected,
     );

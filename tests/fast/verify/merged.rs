@@ -18,7 +18,7 @@ struct PrintedCheck {
 }
 
 fn merged_check(fixture: &IncidentFixture) -> PrintedCheck {
-    let run = fixture.verify(&["--timeout", "0", "--incident", "minio-a-1122"]);
+    let run = fixture.verify(&["--wait-timeout", "0", "--incident", "minio-a-1122"]);
     assert_eq!(run.stderr, "");
 
     // `merged` comes right after the summary line. Its continuation lines and its hint are
@@ -44,7 +44,7 @@ fn merged_check(fixture: &IncidentFixture) -> PrintedCheck {
 fn a_default_run_only_reads_and_its_details_list_every_check() {
     let mut fixture = IncidentFixture::applied();
     fixture.repo.enable_details();
-    let run = fixture.verify(&["--timeout", "0"]);
+    let run = fixture.verify(&["--wait-timeout", "0"]);
     let expected = "\
 5 of 7 checks passed, 2 cannot tell
 passed       merged     OURS is in main (merge MERGE)
@@ -161,7 +161,7 @@ fn a_reverted_incident_is_suggested_if_none_is_open() {
     fixture
         .repo
         .git(&["revert", "--no-edit", "-m", "1", "HEAD"]);
-    let run = fixture.verify(&["--timeout", "0"]);
+    let run = fixture.verify(&["--wait-timeout", "0"]);
     let expected = "error: no incident is in the base or on a branch of leeward; these were merged and removed again: `minio-a-1122`\nhint: --incident minio-a-1122\n";
     assert_eq!(
         (run.code, run.stdout.as_str(), run.error_text()),
@@ -180,8 +180,8 @@ fn an_empty_incident_file_is_an_error_and_not_a_revert() {
     );
 
     for flags in [
-        &["--timeout", "0"][..],
-        &["--timeout", "0", "--incident", "minio-a-1122"],
+        &["--wait-timeout", "0"][..],
+        &["--wait-timeout", "0", "--incident", "minio-a-1122"],
     ] {
         let run = fixture.verify(flags);
         assert_eq!(
@@ -223,7 +223,7 @@ fn the_incident_that_supersedes_another_is_verified() {
         "{run:?}"
     );
 
-    let run = fixture.verify(&["--timeout", "0", "--incident", "minio-a-1122"]);
+    let run = fixture.verify(&["--wait-timeout", "0", "--incident", "minio-a-1122"]);
     let expected = "error: incident `minio-a-1122` is superseded: `minio-b-daily-1123` moved the backups again\nhint: --incident minio-b-daily-1123\n";
     assert_eq!(
         (run.code, run.stdout.as_str(), run.error_text()),
@@ -251,7 +251,7 @@ fn a_shallow_clone_does_not_guess_the_merge_commit() {
         &shallow.display().to_string(),
     ]);
 
-    let run = fixture.verify(&["--timeout", "0", "--repo", "../shallow"]);
+    let run = fixture.verify(&["--wait-timeout", "0", "--repo", "../shallow"]);
     let first_check = run.stdout.lines().nth(1).unwrap_or_default();
     let expected = "passed       merged     it is in origin/main; this clone does not have the commit that merged it";
     assert_eq!(first_check, expected, "{run:?}");
@@ -272,7 +272,7 @@ fn a_shallow_clone_does_not_guess_the_merge_commit() {
     ]);
 
     let run = fixture.verify(&[
-        "--timeout",
+        "--wait-timeout",
         "0",
         "--repo",
         "../shallow",
@@ -322,7 +322,7 @@ fn unrelated_later_commits_do_not_affect_the_checks() {
     fixture.repo.write("docs/later.md", "x\n");
     let later = fixture.repo.commit("later");
     fixture.apply(&later);
-    let run = fixture.verify(&["--timeout", "0"]);
+    let run = fixture.verify(&["--wait-timeout", "0"]);
     // After the summary, each line starts with the outcome and the name of a check.
     let first_checks: Vec<Vec<&str>> = run
         .stdout

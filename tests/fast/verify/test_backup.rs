@@ -84,7 +84,7 @@ backup `leeward-minio-a-1122-1` is Running
 #[test]
 fn a_test_backup_has_deadlines_and_labels_but_no_delete_finalizer() {
     let fixture = IncidentFixture::applied();
-    let run = fixture.verify(&["--test-backup", "--timeout", "0"]);
+    let run = fixture.verify(&["--test-backup", "--wait-timeout", "0"]);
     assert_eq!(run.code, FOUND, "{run:?}");
 
     let mut created = fixture.api.objects(BACKUP_RESOURCE);
@@ -132,7 +132,7 @@ fn a_test_backup_has_deadlines_and_labels_but_no_delete_finalizer() {
 fn a_rerun_creates_another_test_backup_only_after_a_failure() {
     let fixture = IncidentFixture::applied();
     for _ in 0..3 {
-        fixture.verify(&["--test-backup", "--timeout", "0"]);
+        fixture.verify(&["--test-backup", "--wait-timeout", "0"]);
     }
     assert_eq!(fixture.api.objects(BACKUP_RESOURCE).len(), 1);
 
@@ -156,7 +156,7 @@ fn a_rerun_creates_another_test_backup_only_after_a_failure() {
         "only --test-backup creates a Backup"
     );
 
-    fixture.verify(&["--test-backup", "--timeout", "0"]);
+    fixture.verify(&["--test-backup", "--wait-timeout", "0"]);
     let names: Vec<Value> = fixture
         .api
         .objects(BACKUP_RESOURCE)
@@ -327,7 +327,7 @@ fn no_test_backup_is_created_until_the_cluster_is_ready() {
 #[test]
 fn a_succeeded_backup_in_another_location_fails() {
     let fixture = IncidentFixture::applied();
-    fixture.verify(&["--test-backup", "--timeout", "0"]);
+    fixture.verify(&["--test-backup", "--wait-timeout", "0"]);
     fixture.api.change(TEST_BACKUP_PATH, |backup| {
         backup["status"] = succeeded_status();
         backup["status"]["destination"] =
@@ -395,13 +395,13 @@ fn a_test_backup_from_before_the_merge_is_repeated_regardless_of_flux_status() {
         });
         let run = fixture.verify_at(
             "2026-11-22T12:00:00Z",
-            &["--timeout", "0", "--format", "json"],
+            &["--wait-timeout", "0", "--format", "json"],
         );
         let message = "no backup was made on `minio-b-daily`, `minio-b-weekly` since the change at 2026-11-22T11:00:00Z";
         find_check(&run, "backup").assert_outcome("cannot-tell", message);
 
         let flags = [
-            "--timeout",
+            "--wait-timeout",
             "0",
             "--format",
             "json",
@@ -414,19 +414,19 @@ fn a_test_backup_from_before_the_merge_is_repeated_regardless_of_flux_status() {
         find_check(&run, "backup").assert_outcome("failed", message);
     }
 
-    fixture.verify_at("2026-11-22T12:00:00Z", &["--timeout", "0", "--test-backup"]);
+    fixture.verify_at("2026-11-22T12:00:00Z", &["--wait-timeout", "0", "--test-backup"]);
     assert_eq!(fixture.api.objects(BACKUP_RESOURCE).len(), 2);
 }
 
 #[test]
 fn each_named_storage_gets_its_own_test_backup() {
     let fixture = IncidentFixture::applied();
-    fixture.verify(&["--test-backup", "--timeout", "0"]);
+    fixture.verify(&["--test-backup", "--wait-timeout", "0"]);
     fixture.verify(&[
         "--test-backup",
-        "--timeout",
+        "--wait-timeout",
         "0",
-        "--storage",
+        "--test-storage",
         "minio-b-weekly",
     ]);
 
@@ -466,7 +466,7 @@ fn a_name_that_another_cluster_took_is_skipped() {
     let message = "`leeward-minio-a-1122-1` was created for another cluster in the meantime";
     find_check(&run, "backup").assert_outcome("waiting", message);
 
-    fixture.verify(&["--test-backup", "--timeout", "0"]);
+    fixture.verify(&["--test-backup", "--wait-timeout", "0"]);
     let names: Vec<Value> = fixture
         .api
         .objects(BACKUP_RESOURCE)
@@ -481,9 +481,9 @@ fn the_next_command_keeps_following_a_test_backup_on_the_original_storage() {
     let fixture = IncidentFixture::applied();
     let flags = [
         "--test-backup",
-        "--storage",
+        "--test-storage",
         "minio-a",
-        "--timeout",
+        "--wait-timeout",
         "0",
         "--format",
         "json",
@@ -491,7 +491,7 @@ fn the_next_command_keeps_following_a_test_backup_on_the_original_storage() {
 
     let verdict = fixture.verify(&flags).json();
     let next = verdict["next"].as_str().unwrap();
-    assert!(next.ends_with("--storage minio-a --test-backup"), "{next}");
+    assert!(next.ends_with("--test-storage minio-a --test-backup"), "{next}");
 
     assert_eq!(fixture.verify(&flags).json()["backup"], verdict["backup"]);
     assert_eq!(fixture.api.writes().len(), 1, "only one Backup is created");

@@ -142,7 +142,7 @@ fn the_builtin_builder_never_starts_the_program() {
         &[
             "preview --base HEAD~1 --head HEAD --context eu",
             "status --context eu",
-            "verify --timeout 0",
+            "verify --wait-timeout 0",
             "plan --stage resume",
             "advance",
         ],

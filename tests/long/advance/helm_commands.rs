@@ -25,7 +25,7 @@ fn reconcile_asks_the_helm_release_to_sync() {
 
     let verify = run(
         &mut world,
-        "verify --cluster eu:shop/db --reconcile --timeout 0",
+        "verify --cluster eu:shop/db --reconcile --wait-timeout 0",
     );
 
     assert_eq!(verify.code, FOUND, "{verify:?}");

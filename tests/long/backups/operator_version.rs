@@ -69,7 +69,7 @@ fn assert_checks_agree(stored: &StoredSites) {
     }
 
     for site in SITES {
-        let flags = "--timeout 0 --secrets values --restore-manifest ../restore.yaml";
+        let flags = "--wait-timeout 0 --secrets values --restore-manifest ../restore.yaml";
         run(stored, &format!("verify --cluster {site}:shop/db {flags}"));
         let text = stored.sites.repo.read("../restore.yaml");
         let manifest: Value = serde_yaml::from_str(&text).unwrap();

@@ -21,7 +21,7 @@ fn the_forge_and_the_reviewers_need_no_flags() {
     repo.local.leeward(&PROPOSE_PR).success();
     assert_eq!(repo.forge.only_pull().reviewers, ["ann"]);
 
-    let status = repo.local.leeward(&["status", "--pr"]);
+    let status = repo.local.leeward(&["status", "--show-pr"]);
     assert!(
         status
             .stdout

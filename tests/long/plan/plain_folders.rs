@@ -567,7 +567,7 @@ fn verify_reads_a_plain_folder_at_every_stage() {
     let merged_check_outcome = || {
         let output = run(
             &repo,
-            "verify --incident out --kubeconfig ../kubeconfig --timeout 0 --format json",
+            "verify --incident out --kubeconfig ../kubeconfig --wait-timeout 0 --format json",
         );
         let mut verdict = output.json();
         assert_eq!(verdict["kind"], "Verdict", "{output:?}");

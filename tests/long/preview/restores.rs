@@ -182,7 +182,7 @@ fn the_manifest_that_leeward_prints_gets_no_warning() {
     stored.leeward(&[
         "verify",
         "--cluster=eu:shop/db",
-        "--timeout=0",
+        "--wait-timeout=0",
         "--read-secrets",
         "--restore-manifest=../restore.yaml",
     ]);

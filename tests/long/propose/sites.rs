@@ -217,7 +217,7 @@ fn commands_for_one_cluster_refuse_the_context_of_another() {
         let sites = DeployedSites::after_failover(contexts);
 
         for command in [
-            "verify --test-backup --timeout 0",
+            "verify --test-backup --wait-timeout 0",
             "backups",
             "diagnose --no-probe",
         ] {
@@ -239,8 +239,8 @@ fn a_configured_context_replaces_the_current_one() {
 
     for (code, command) in [
         (0, "backups --cluster us:shop/db"),
-        (FOUND, "verify --timeout 0 --cluster us:shop/db"),
-        (FOUND, "verify --timeout 0 --context us"),
+        (FOUND, "verify --wait-timeout 0 --cluster us:shop/db"),
+        (FOUND, "verify --wait-timeout 0 --context us"),
     ] {
         let report = sites.json(code, command);
         assert!(

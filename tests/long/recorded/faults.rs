@@ -50,7 +50,7 @@ fn run_incident_commands(sites: &mut RecordedWorld) {
     sites.run("status");
     sites.run("status --context eu");
     sites.run("preview --base HEAD~1 --head HEAD --context eu");
-    sites.run("verify --timeout 0");
+    sites.run("verify --wait-timeout 0");
     sites.run("plan --stage resume");
     sites.run("advance");
 }

@@ -33,7 +33,7 @@ fn incident_by_hand() {
     sites.run("plan --cluster eu:shop/db --storage old --to new --context eu --direct");
     sites.run("plan --cluster us:shop/db --storage old --to new --context us --manual");
     sites.run_as(Json, "propose --all --storage old --to new --pr");
-    sites.run("status --pr");
+    sites.run("status --show-pr");
     sites.run_as(
         Json,
         "preview --head leeward/old-1122/protect --context eu --comment",
@@ -41,15 +41,15 @@ fn incident_by_hand() {
     sites.run("preview --head leeward/old-1122/protect --context us");
 
     sites.event("the failover is merged", merge_without_applying);
-    sites.run("verify --timeout 0");
+    sites.run("verify --wait-timeout 0");
 
     sites.event("it is applied", |world| world.apply());
     sites.run("plan --stage resume");
-    sites.run_as(Json, "verify --test-backup --timeout 0");
+    sites.run_as(Json, "verify --test-backup --wait-timeout 0");
 
     sites.event("the test backups have ended", World::run_backups);
-    sites.run_as(Text, "verify --timeout 0 --comment");
-    sites.run("verify --cluster us:shop/db --secrets none --timeout 0");
+    sites.run_as(Text, "verify --wait-timeout 0 --comment");
+    sites.run("verify --cluster us:shop/db --secrets none --wait-timeout 0");
     sites.run_as(Json, "status --context eu");
     sites.run("propose --stage resume --pr");
 
@@ -59,7 +59,7 @@ fn incident_by_hand() {
     sites.run("plan --stage failback");
 
     sites.event("the storage is back", |world| world.old.set_down(false));
-    sites.run("verify --storage old --test-backup --timeout 0");
+    sites.run("verify --test-storage old --test-backup --wait-timeout 0");
     sites.event("the test backups have ended", World::run_backups);
     sites.run("propose --stage failback --pr");
 

@@ -34,7 +34,7 @@ fn passed_verdict() {
     transcript.name_server("new", &stored.new.s3.server);
     transcript.name_server("eu", &site.api.server);
 
-    let verify = "verify --cluster eu:db --secrets values --timeout 0 \
+    let verify = "verify --cluster eu:db --secrets values --wait-timeout 0 \
                   --verdict-out ../verdict.json --restore-manifest ../restore.yaml";
     transcript.run_as(Json, verify).success();
     transcript.file("../restore.yaml");

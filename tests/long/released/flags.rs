@@ -1,10 +1,19 @@
-//! Checks that every released flag still exists, including hidden ones.
+//! Checks that every released flag still exists, including hidden ones, unless the changelog names its successor.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use clap::Arg;
 
 use super::{V0_1_SECOND, V0_1_THIRD, V0_2, V0_3, V0_4, V0_5, fixture};
+
+/// The flags that were removed, each with its successor.
+const REPLACED_FLAGS: [(&str, &str); 5] = [
+    ("backups --endpoint", "backups --copy-endpoint"),
+    ("preview --dry-run", "preview --server-dry-run"),
+    ("status --pr", "status --show-pr"),
+    ("verify --storage", "verify --test-storage"),
+    ("verify --timeout", "verify --wait-timeout"),
+];
 
 /// Lists the properties of an argument that a script can depend on.
 fn properties(arg: &Arg) -> BTreeSet<String> {
@@ -57,7 +66,10 @@ fn every_flag_keeps_its_variable_default_and_values() {
         let mut words = line.split(' ');
         let key = format!("{} {}", words.next().unwrap(), words.next().unwrap());
         let Some(properties) = current.get(&key) else {
-            missing.push(key);
+            let successor = REPLACED_FLAGS.iter().find(|(removed, _)| *removed == key);
+            if !successor.is_some_and(|(_, successor)| current.contains_key(*successor)) {
+                missing.push(key);
+            }
             continue;
         };
 

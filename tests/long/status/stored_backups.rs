@@ -148,7 +148,7 @@ fn a_damaged_backup_on_the_original_storage_is_replaced_before_a_failback() {
 
     assert_eq!(eu["live"]["confirmed_backup"], "first");
     assert!(
-        next_command(&eu).contains("--secrets values --test-backup --storage old"),
+        next_command(&eu).contains("--secrets values --test-backup --test-storage old"),
         "{eu}"
     );
 }

@@ -62,7 +62,7 @@ fn with_two_clusters_in_eu() -> StoredSites {
 fn each_cluster_has_a_row_and_one_proposal_follows() {
     let stored = failed_over();
 
-    let waiting = run(&stored, "verify --test-backup --timeout 0");
+    let waiting = run(&stored, "verify --test-backup --wait-timeout 0");
     assert_eq!(waiting.code, FOUND, "{waiting:?}");
     let rows = "Incident outage: 0 of 2 clusters passed, 2 waiting \
                 SITE CLUSTER STAGE VERDICT BACKUP BINLOGS \
@@ -133,7 +133,7 @@ fn no_site_waits_before_the_test_backups_of_the_others_exist() {
         });
     }
 
-    let list = run(&stored, "verify --test-backup --timeout 120 --format json").json();
+    let list = run(&stored, "verify --test-backup --wait-timeout 120 --format json").json();
 
     assert_eq!(
         per_cluster(&list, "/report/backup/state"),
@@ -145,7 +145,7 @@ fn no_site_waits_before_the_test_backups_of_the_others_exist() {
 fn clusters_of_one_site_get_their_own_backups_within_one_timeout() {
     let stored = with_two_clusters_in_eu();
 
-    let list = run(&stored, "verify --test-backup --timeout 2 --format json").json();
+    let list = run(&stored, "verify --test-backup --wait-timeout 2 --format json").json();
 
     let names = json!(["leeward-outage-1", "leeward-outage-2", "leeward-outage-1"]);
     assert_eq!(per_cluster(&list, "/report/backup/name"), names);
@@ -291,7 +291,7 @@ fn a_base_behind_its_remote_ends_the_wait_at_once() {
     repo.git(&["update-ref", "refs/remotes/origin/main", &before_resume]);
     let started = Instant::now();
 
-    let list = run(&stored, "verify --test-backup --timeout 300 --format json").json();
+    let list = run(&stored, "verify --test-backup --wait-timeout 300 --format json").json();
 
     assert!(started.elapsed() < Duration::from_secs(200));
     assert_eq!(
@@ -352,7 +352,7 @@ fn a_suggested_failback_says_that_the_storage_has_to_work_first() {
     merge_at(&stored, "10:00", "--incident outage --storage old --to new");
     verify_test_backups(&stored, "");
 
-    let text = unwrapped(&run(&stored, "verify --timeout 0"));
+    let text = unwrapped(&run(&stored, "verify --wait-timeout 0"));
 
     let expected = "Backups can return to old only after it works again and a backup has succeeded there. \
                     Until then, the next command is refused. \

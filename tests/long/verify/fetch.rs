@@ -19,7 +19,7 @@ fn a_merge_on_the_remote_is_fetched_and_waited_for() {
         .repo
         .git(&["push", "-q", "origin", "main", PROTECT_BRANCH]);
     fixture.repo.git(&["fetch", "-q", "origin"]);
-    let before_merge = fixture.verify(&["--fetch", "--timeout", "0"]);
+    let before_merge = fixture.verify(&["--fetch", "--wait-timeout", "0"]);
 
     assert_eq!(before_merge.code, FOUND, "{before_merge:?}");
     assert!(
@@ -50,7 +50,7 @@ fn a_merge_on_the_remote_is_fetched_and_waited_for() {
         .repo
         .git(&["-C", other, "push", "-q", "origin", "HEAD:main"]);
 
-    let without_fetch = fixture.verify(&["--timeout", "0"]);
+    let without_fetch = fixture.verify(&["--wait-timeout", "0"]);
     assert_eq!(without_fetch.code, FOUND, "{without_fetch:?}");
 
     let run = fixture.verify_once(&["--fetch"]);
@@ -85,7 +85,7 @@ fn an_unreachable_remote_adds_a_note() {
     fixture.repo.git(&["push", "-q", "origin", "main"]);
     fixture.repo.git(&["fetch", "-q", "origin"]);
     std::fs::remove_dir_all(&remote).unwrap();
-    let run = fixture.verify(&["--fetch", "--base", "main", "--timeout", "0"]);
+    let run = fixture.verify(&["--fetch", "--base", "main", "--wait-timeout", "0"]);
     let note = "note: remote `origin` did not answer: using `origin/main` as of the last fetch\n";
 
     // The exit code is unrelated to the remote: without a backup, some checks are inconclusive.
@@ -107,7 +107,7 @@ fn a_hanging_fetch_is_cut_short() {
         .repo
         .git(&["update-ref", "refs/remotes/origin/main", "main"]);
     let started = Instant::now();
-    let run = fixture.verify(&["--fetch", "--base", "main", "--timeout", "1"]);
+    let run = fixture.verify(&["--fetch", "--base", "main", "--wait-timeout", "1"]);
     let note = "note: remote `origin` did not answer: using `origin/main` as of the last fetch\n";
 
     assert_eq!(

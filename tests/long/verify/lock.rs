@@ -69,7 +69,7 @@ fn a_backup_that_holds_the_lock_is_named_and_waited_for() {
         backup["spec"]["storageName"] = "minio-b-daily".into();
     });
     let expected = "waiting: backup `cron-old` on `minio-b-daily` is Running and holds the backup lock, so a new backup has to wait";
-    let flags = ["--test-backup", "--storage", "minio-b-weekly"];
+    let flags = ["--test-backup", "--test-storage", "minio-b-weekly"];
     fixture
         .check("lock", &flags)
         .assert_summary(expected)

@@ -150,7 +150,7 @@ fn the_secret_check_reads_as_much_as_the_flag_allows_and_prints_no_value() {
 
     secret["data"]["AWS_SECRET_ACCESS_KEY"] = "c2VzYW1lLXR3bw==".into();
     fixture.api.put(secret);
-    let run = fixture.verify(&["--timeout", "0", "--secrets", "values"]);
+    let run = fixture.verify(&["--wait-timeout", "0", "--secrets", "values"]);
     assert!(
         run.stdout
             .contains("`pxc-a/minio-b-credentials` is there with every key"),

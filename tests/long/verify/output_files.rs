@@ -12,7 +12,7 @@ use crate::support::merged_incident::{IncidentFixture, TEST_BACKUP_PATH};
 fn the_verdict_file_equals_the_json_report() {
     let fixture = IncidentFixture::applied();
     let run = fixture.verify(&[
-        "--timeout",
+        "--wait-timeout",
         "0",
         "--verdict-out",
         "../verdict.json",
@@ -96,7 +96,7 @@ fn an_unusable_output_file_is_refused_before_any_request() {
 #[test]
 fn a_rerun_replaces_the_files_of_an_earlier_run() {
     let fixture = IncidentFixture::applied();
-    fixture.verify(&["--test-backup", "--timeout", "0"]);
+    fixture.verify(&["--test-backup", "--wait-timeout", "0"]);
     fixture.api.change(TEST_BACKUP_PATH, |backup| {
         backup["status"] = json!({
             "state": "Succeeded",
@@ -117,7 +117,7 @@ fn a_rerun_replaces_the_files_of_an_earlier_run() {
     let mut previous_verdict = String::new();
 
     for now in ["2026-11-22T10:10:00Z", "2026-11-22T10:20:00Z"] {
-        let run = fixture.verify_at(now, &[&["--timeout", "0"], &files[..]].concat());
+        let run = fixture.verify_at(now, &[&["--wait-timeout", "0"], &files[..]].concat());
         let note = "note: a restore of `leeward-minio-a-1122-1` is in `../restores.yaml`; it is not applied\n";
         assert_ne!(run.code, REFUSED, "{run:?}");
         assert!(run.stderr.ends_with(note), "{run:?}");
@@ -162,7 +162,7 @@ fn restores_from_both_storages_are_written_but_not_applied() {
         json!({"latestRestorableTime": "2026-11-22T03:00:00Z"}),
     ));
 
-    fixture.verify(&["--test-backup", "--timeout", "0"]);
+    fixture.verify(&["--test-backup", "--wait-timeout", "0"]);
     fixture.api.change(TEST_BACKUP_PATH, |backup| {
         backup["status"] = json!({
             "state": "Succeeded",
@@ -171,7 +171,7 @@ fn restores_from_both_storages_are_written_but_not_applied() {
         });
     });
 
-    let run = fixture.verify(&["--timeout", "0", "--restore-manifest", "../restores.yaml"]);
+    let run = fixture.verify(&["--wait-timeout", "0", "--restore-manifest", "../restores.yaml"]);
     let note = "note: a restore of `leeward-minio-a-1122-1` and of `cron-old` is in `../restores.yaml`; it is not applied\n";
     assert_eq!(run.stderr, note);
 

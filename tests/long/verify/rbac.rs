@@ -77,7 +77,7 @@ fn used_permissions() -> BTreeSet<Permission> {
     fixture
         .api
         .put(flux_kustomization(&fixture.repo.rev_parse("main~1")));
-    fixture.verify(&["--timeout", "0", "--reconcile"]);
+    fixture.verify(&["--wait-timeout", "0", "--reconcile"]);
     fixture.api.put(flux_kustomization(&merge));
 
     // Add the objects that the remaining checks read.

@@ -11,7 +11,7 @@ fn reconcile_annotates_the_source_and_then_the_kustomization_once() {
     // Flux is still at the commit before the merge, so `verify` keeps waiting.
     let old = fixture.repo.rev_parse("main~1");
     fixture.api.put(flux_kustomization(&old));
-    let run = fixture.verify(&["--timeout", "3", "--reconcile"]);
+    let run = fixture.verify(&["--wait-timeout", "3", "--reconcile"]);
     assert_eq!(
         fixture.api.writes(),
         [
@@ -38,7 +38,7 @@ fn a_forbidden_annotation_only_adds_a_note() {
     fixture
         .api
         .put(flux_kustomization(&fixture.repo.rev_parse("main~1")));
-    let run = fixture.verify(&["--timeout", "0", "--reconcile"]);
+    let run = fixture.verify(&["--wait-timeout", "0", "--reconcile"]);
     let expected = "note: `Kustomization flux-system/pxc-a` could not be asked to sync now: user `ci` may not `patch` `kustomizations.kustomize.toolkit.fluxcd.io` in namespace `flux-system` (grant verb `patch` on `kustomizations.kustomize.toolkit.fluxcd.io` in namespace `flux-system`)\n";
 
     assert_eq!(run.code, FOUND, "{run:?}");

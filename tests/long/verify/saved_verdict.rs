@@ -12,7 +12,7 @@ const RESUME_BRANCH: &str = "leeward/minio-a-1122/resume";
 /// Returns an applied failover whose test backup has succeeded.
 fn fixture_with_test_backup() -> IncidentFixture {
     let fixture = IncidentFixture::applied();
-    fixture.verify(&["--test-backup", "--timeout", "0"]);
+    fixture.verify(&["--test-backup", "--wait-timeout", "0"]);
     fixture.api.change(TEST_BACKUP_PATH, |backup| {
         backup["status"] = json!({
             "state": "Succeeded",
@@ -33,7 +33,7 @@ fn save_verdict(fixture: &IncidentFixture, flags: &[&str]) -> Option<String> {
     let run = fixture.verify(
         &[
             &[
-                "--timeout",
+                "--wait-timeout",
                 "0",
                 "--format",
                 "json",

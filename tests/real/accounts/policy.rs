@@ -115,7 +115,7 @@ fn take_test_backup(env: &AccountEnv) -> Value {
     // No operator runs, so the Backup never ends.
     let mut backup = wait_until(Duration::from_mins(1), || {
         let run = env.shell(
-            "leeward verify --base incident --test-backup --timeout 2 --kubeconfig ~/advance",
+            "leeward verify --base incident --test-backup --wait-timeout 2 --kubeconfig ~/advance",
         );
         env.eu
             .get(&["pxc-backup", "leeward-outage-1", "-n", "shop"])

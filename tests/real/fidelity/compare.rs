@@ -37,7 +37,7 @@ pub(crate) struct ObjectComparison {
     pub(crate) action: String,
     /// The accuracy of a plain preview.
     pub(crate) without_dry_run: Accuracy,
-    /// The accuracy with `--dry-run server`.
+    /// The accuracy with `--server-dry-run`.
     pub(crate) with_dry_run: Accuracy,
     /// Whether the object changed at all.
     pub(crate) has_changed: bool,

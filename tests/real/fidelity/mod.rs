@@ -87,7 +87,7 @@ fn run(testbed: &Testbed, controller: ControllerMode) {
     deployment.propose(&scenarios);
     let before = read_live_objects(testbed, &scenarios);
     let without_dry_run = preview(testbed, &deployment, &[]);
-    let with_dry_run = preview(testbed, &deployment, &["--dry-run", "server"]);
+    let with_dry_run = preview(testbed, &deployment, &["--server-dry-run"]);
     let argocd_diffs = deployment.argocd_diffs(&scenarios);
 
     let apply_results = deployment.merge(&scenarios);

@@ -102,7 +102,7 @@ impl IncidentEnv<'_> {
             "--test-backup",
             "--secrets",
             "values",
-            "--timeout",
+            "--wait-timeout",
             "240",
             "--format",
             "json",

@@ -157,7 +157,7 @@ fn verify_protect(env: &IncidentEnv<'_>) -> String {
             "--test-backup",
             "--secrets",
             "values",
-            "--timeout",
+            "--wait-timeout",
             "60",
         ],
         SUCCESS,
@@ -217,7 +217,7 @@ fn resume_pitr(env: &IncidentEnv<'_>, test_backup: &str) {
         "resume",
         "--secrets",
         "values",
-        "--timeout",
+        "--wait-timeout",
         "20",
     ];
     let early_verdict = env.run_conclusive_json(&verify, FOUND);
@@ -248,7 +248,7 @@ fn resume_pitr(env: &IncidentEnv<'_>, test_backup: &str) {
             "resume",
             "--secrets",
             "values",
-            "--timeout",
+            "--wait-timeout",
             "120",
         ],
         SUCCESS,

@@ -104,7 +104,7 @@ fn assert_verify_detects_a_binlog_gap(env: &IncidentEnv<'_>) {
                 "resume",
                 "--secrets",
                 "values",
-                "--timeout",
+                "--wait-timeout",
                 "60",
             ],
             expected_code,

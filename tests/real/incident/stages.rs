@@ -89,7 +89,7 @@ impl<'a> StagedIncident<'a> {
 
     /// Runs `verify` without waiting, asserts that it does not pass, and returns its report.
     pub(super) fn unsuccessful_verdict(&self) -> Value {
-        self.env.run_json(&["verify", "--timeout", "0"], FOUND)
+        self.env.run_json(&["verify", "--wait-timeout", "0"], FOUND)
     }
 
     /// Asserts that stage `protect` is live and that `verify` passes. Returns the name of the test
@@ -127,7 +127,7 @@ impl<'a> StagedIncident<'a> {
         env.pxc
             .upload_binlog(&env.storage_b, "minio-b-binlogs", "1-150");
 
-        let verify = ["verify", "--secrets", "values", "--timeout", "120"];
+        let verify = ["verify", "--secrets", "values", "--wait-timeout", "120"];
         let verdict = env.run_json(&verify, SUCCESS);
         assert_eq!(
             (&verdict["verdict"], &verdict["stage"]),

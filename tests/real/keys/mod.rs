@@ -553,7 +553,7 @@ pub(crate) fn a_rerun_after_a_server_crash_creates_no_second_key(testbed: &Testb
             let (code, printed) = env.run_key(
                 leeward(),
                 &file,
-                &["--endpoint", &endpoint, "--timeout", "5"],
+                &["--local-endpoint", &endpoint, "--timeout", "5"],
             );
             crashed_output += &printed;
 

@@ -75,8 +75,8 @@ fn measure(env: &PreviewEnv, leeward: &Path, clusters: usize, runs: usize) {
     let mut commands = [
         TimedCommand::new("leeward preview", || workload.preview(&[])),
         TimedCommand::new("kubectl diff --server-side", || workload.kubectl_diff()),
-        TimedCommand::new("leeward preview --dry-run server", || {
-            workload.preview(&["--dry-run", "server"])
+        TimedCommand::new("leeward preview --server-dry-run", || {
+            workload.preview(&["--server-dry-run"])
         }),
         // This sends no request, so it times only building and predicting.
         TimedCommand::new("leeward preview --live (no server)", || {

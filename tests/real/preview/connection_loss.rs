@@ -133,13 +133,13 @@ pub(crate) fn reports_unread_objects_when_the_connection_is_cut(testbed: &Testbe
     // Git changes `old` to `new`. The cluster either needs that change or has it already.
     for (live_value, action) in [("old", "change"), ("new", "unchanged")] {
         env.deploy(&objects(live_value));
-        for dry_run in ["none", "server"] {
+        for dry_run in [&[][..], &["--server-dry-run"]] {
             let unlimited = LimitedProxy::start(env.port(), usize::MAX, AtLimit::Cut);
             let baseline = PreviewBaseline::from_output(&preview_through(
                 env,
                 &unlimited,
                 &change,
-                &["--format", "json", "--dry-run", dry_run],
+                &[&["--format", "json"], dry_run].concat(),
             ));
             assert!(
                 baseline
@@ -158,7 +158,7 @@ pub(crate) fn reports_unread_objects_when_the_connection_is_cut(testbed: &Testbe
 fn assert_cuts_are_reported(
     env: &PreviewEnv,
     change: &ChangeRepo,
-    dry_run: &str,
+    dry_run: &[&str],
     baseline: &PreviewBaseline,
     total_bytes: usize,
 ) {
@@ -170,7 +170,7 @@ fn assert_cuts_are_reported(
                 env,
                 &proxy_cutting_at(part),
                 change,
-                &["--format", "json", "--dry-run", dry_run],
+                &[&["--format", "json"], dry_run].concat(),
             ),
             baseline,
         )
@@ -181,7 +181,7 @@ fn assert_cuts_are_reported(
         env,
         &proxy_cutting_at(PARTS / 2),
         change,
-        &["--format", "text", "--dry-run", dry_run],
+        &[&["--format", "text"], dry_run].concat(),
     );
     assert_eq!(text_output.code, EXTERNAL, "{}", text_output.transcript());
     assert!(
@@ -208,7 +208,7 @@ pub(crate) fn reports_unread_objects_when_the_server_stops(_: &Testbed) {
         &env,
         &unlimited,
         &change,
-        &["--format", "json", "--dry-run", "none"],
+        &["--format", "json"],
     ));
 
     // Hold back the second half of the responses, and stop the server meanwhile.
@@ -234,7 +234,7 @@ pub(crate) fn reports_unread_objects_when_the_server_stops(_: &Testbed) {
     assert!(count > 0, "{}", output.transcript());
 
     // With the server down from the start, every object has an error.
-    let server_down = env.preview(&change, &["--format", "json", "--dry-run", "server"]);
+    let server_down = env.preview(&change, &["--format", "json", "--server-dry-run"]);
     assert_eq!(
         count_connection_errors(&server_down, &baseline),
         OBJECT_COUNT

@@ -1,4 +1,4 @@
-//! Tests `preview --dry-run server`, which shows field ownership and server-side defaults.
+//! Tests `preview --server-dry-run`, which shows field ownership and server-side defaults.
 //!
 //! Each test then really applies the change and compares the result with the preview.
 
@@ -76,7 +76,7 @@ pub(crate) fn predicts_that_the_controller_overwrites_another_field_manager(test
         let tree =
             |object: &Value| deployed_files(controller, &namespace, std::slice::from_ref(object));
         let change = ChangeRepo::new(env.folder(&namespace), &tree(&old), &tree(&new));
-        let dry_run = env.preview(&change, &["--dry-run", "server", "--format", "text"]);
+        let dry_run = env.preview(&change, &["--server-dry-run", "--format", "text"]);
         insta::assert_snapshot!(
             format!("owned_{controller}"),
             mask_date(&dry_run.transcript())
@@ -194,7 +194,7 @@ pub(crate) fn shows_server_defaults_as_differences_from_the_prediction(testbed: 
 
     // Pod admission sees the LimitRange and the ServiceAccount a moment later.
     let settled = wait_until(SETTLE_TIMEOUT, || {
-        let output = env.preview(&change, &["--dry-run", "server", "--format", "json"]);
+        let output = env.preview(&change, &["--server-dry-run", "--format", "json"]);
         if output.code == FOUND && output.stdout.contains("limit-ranger") {
             Ok(output)
         } else {
@@ -205,12 +205,12 @@ pub(crate) fn shows_server_defaults_as_differences_from_the_prediction(testbed: 
     let dry_run = settled.unwrap();
     insta::assert_snapshot!(
         "filled_predicted",
-        env.preview(&change, &["--dry-run", "none", "--format", "text"])
+        env.preview(&change, &["--format", "text"])
             .transcript()
     );
     insta::assert_snapshot!(
         "filled_asked",
-        env.preview(&change, &["--dry-run", "server", "--format", "text"])
+        env.preview(&change, &["--server-dry-run", "--format", "text"])
             .transcript()
     );
 

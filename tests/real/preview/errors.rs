@@ -167,7 +167,7 @@ pub(crate) fn reports_errors_per_object_and_shows_the_rest(testbed: &Testbed) {
     });
 
     let is_policy_active = || {
-        preview(env, &change, &["--dry-run", "server", "--format", "json"])
+        preview(env, &change, &["--server-dry-run", "--format", "json"])
             .stdout
             .contains("not this one")
     };
@@ -178,7 +178,7 @@ pub(crate) fn reports_errors_per_object_and_shows_the_rest(testbed: &Testbed) {
         "each_its_own",
         mask_deletion_time(&preview(env, &change, &[]))
     );
-    let output = preview(env, &change, &["--dry-run", "server"]);
+    let output = preview(env, &change, &["--server-dry-run"]);
     insta::assert_snapshot!("each_its_own_dry_run", mask_deletion_time(&output));
     assert_eq!(output.code, EXTERNAL);
 }

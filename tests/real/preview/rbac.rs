@@ -408,7 +408,7 @@ fn check_dry_run_permissions(env: &PreviewEnv, account: &Path, change: &ChangeRe
         let output = env.preview_as(
             account,
             change,
-            &["--format", "json", "--dry-run", "server"],
+            &["--format", "json", "--server-dry-run"],
         );
         assert!(!output.stdout.contains("no difference"), "{output:?}");
 
@@ -435,7 +435,7 @@ fn check_dry_run_permissions(env: &PreviewEnv, account: &Path, change: &ChangeRe
     assert_eventually(&(FOUND, Vec::new()), run_preview);
     insta::assert_snapshot!(
         "dry_run",
-        env.preview_as(account, change, &["--dry-run", "server"])
+        env.preview_as(account, change, &["--server-dry-run"])
             .transcript()
     );
 

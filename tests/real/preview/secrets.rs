@@ -166,8 +166,7 @@ pub(crate) fn no_output_shows_a_secret_in_any_form(testbed: &Testbed) {
     let dry_run_args = [
         "--format",
         "json",
-        "--dry-run",
-        "server",
+        "--server-dry-run",
         "--controller",
         "flux",
     ];
@@ -181,7 +180,7 @@ pub(crate) fn no_output_shows_a_secret_in_any_form(testbed: &Testbed) {
     for controller in ["flux", "argocd", "argocd-ssa"] {
         for format in ["text", "markdown", "json"] {
             for secrets in ["none", "metadata", "keyed-digest"] {
-                for dry_run in ["none", "server"] {
+                for dry_run in [&[][..], &["--server-dry-run"]] {
                     let args = [
                         "--controller",
                         controller,
@@ -189,11 +188,9 @@ pub(crate) fn no_output_shows_a_secret_in_any_form(testbed: &Testbed) {
                         format,
                         "--secrets",
                         secrets,
-                        "--dry-run",
-                        dry_run,
                     ];
 
-                    assert_no_secret(env, &change, &args);
+                    assert_no_secret(env, &change, &[&args, dry_run].concat());
                 }
             }
         }

@@ -128,7 +128,7 @@ impl RestoreEnv<'_> {
         let args = [
             "verify",
             "--secrets=values",
-            "--timeout",
+            "--wait-timeout",
             timeout,
             "--restore-manifest",
             file.to_str().unwrap(),
@@ -231,7 +231,7 @@ impl RestoreEnv<'_> {
     /// Restarts A, and returns the test backup on A that a failback needs.
     pub(super) fn prepare_failback(&mut self) -> String {
         self.incident.storage_a.restart().unwrap();
-        let (test_backup, _) = self.take_test_backup(&["--storage", "minio-a"]);
+        let (test_backup, _) = self.take_test_backup(&["--test-storage", "minio-a"]);
         test_backup
     }
 

@@ -49,7 +49,7 @@ fn verify_is_killed(testbed: &Testbed, minio: &S3Server) {
     let interrupted_run = env.spawn_verify(&TEST_BACKUP);
     env.wait_for_test_pod(1);
     interrupted_run.kill();
-    env.verify(&[&TEST_BACKUP[..], &["--timeout", "2"]].concat())
+    env.verify(&[&TEST_BACKUP[..], &["--wait-timeout", "2"]].concat())
         .assert_check(FOUND, "backup", "waiting", &test_backup_name(1));
 
     let resumed_run = env.spawn_verify(&TEST_BACKUP);
@@ -140,7 +140,7 @@ fn secret_is_missing(testbed: &Testbed, minio: &S3Server) {
     assert_eq!(env.test_backups(), Vec::<String>::new());
 
     // Without that access, it creates one, and reports why the pod cannot start.
-    let without_secrets = ["--test-backup", "--fetch", "--timeout", "2"];
+    let without_secrets = ["--test-backup", "--fetch", "--wait-timeout", "2"];
     let result = wait_until(START_TIMEOUT, || {
         let result = env.verify(&without_secrets);
         let (_, message) = result.check("backup");

@@ -26,7 +26,7 @@ use crate::support::json::merge_json;
 use crate::support::repo::{LEEWARD, Run};
 
 /// Flags that make leeward contact a cluster, a storage, a forge or a remote.
-const NETWORK_FLAGS: [&str; 15] = [
+const NETWORK_FLAGS: [&str; 16] = [
     "--context",
     "--kubeconfig",
     "--push",
@@ -38,6 +38,7 @@ const NETWORK_FLAGS: [&str; 15] = [
     "--reconcile",
     "--fetch",
     "--dry-run",
+    "--server-dry-run",
     "--read-secrets",
     "--release-url",
     "--url",

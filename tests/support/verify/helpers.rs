@@ -87,7 +87,7 @@ pub(crate) fn find_check(run: &Run, name: &str) -> ReportedCheck {
 impl IncidentFixture {
     /// Runs `verify` with JSON output, and without waiting for pending checks.
     pub(crate) fn verify_once(&self, flags: &[&str]) -> Run {
-        self.verify(&[&["--timeout", "0", "--format", "json"], flags].concat())
+        self.verify(&[&["--wait-timeout", "0", "--format", "json"], flags].concat())
     }
 
     /// Runs `verify` once and returns the check with this name.

@@ -156,7 +156,7 @@ impl StoredIncident {
     }
 
     pub(crate) fn verify_without_secrets(&self, flags: &[&str]) -> Run {
-        let flags = [&["--timeout", "0", "--format", "json"], flags].concat();
+        let flags = [&["--wait-timeout", "0", "--format", "json"], flags].concat();
         let run = self.fixture.verify_at(NOW, &flags);
         // Both the access key and the secret key contain `sesame`.
         assert!(!format!("{run:?}").contains("sesame"), "{run:?}");

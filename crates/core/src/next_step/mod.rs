@@ -16,5 +16,5 @@ mod step;
 mod tests;
 pub mod verify;
 
-pub use command::{FlagOrder, Invocation, full_backup_command};
+pub use command::{Invocation, full_backup_command};
 pub use step::{BackupChoice, BackupProof, Keys, Proposal, Step, Verification};

@@ -37,15 +37,11 @@ pub(super) fn serialize<S: Serializer>(
     next: &Option<Hint>,
     serializer: S,
 ) -> Result<S::Ok, S::Error> {
-    let mut next = next
+    let next = next
         .clone()
         .map(|hint| hint.redacted(redact::redact_url_credentials));
-    let next_step = match &mut next {
-        Some(Hint::Command(command)) => {
-            // Programs may look for the released names in these fields.
-            command.use_older_flag_names();
-            describe(command)
-        }
+    let next_step = match &next {
+        Some(Hint::Command(command)) => describe(command),
         _ => None,
     };
 
@@ -100,14 +96,14 @@ mod tests {
     }
 
     #[test]
-    fn keeps_the_released_name_of_a_renamed_flag() {
+    fn has_the_command_that_the_text_prints() {
         let command = SuggestedCommand::leeward(Subcommand::Verify)
             .flag("--test-storage", "a")
             .switch("--test-backup");
 
-        let fields = to_json(command);
-        assert_eq!(fields["next"], "leeward verify --storage a --test-backup");
-        assert_eq!(fields["next_step"]["args"][2], "--storage");
+        let fields = to_json(command.clone());
+        assert_eq!(fields["next"], command.to_string());
+        assert_eq!(fields["next_step"]["args"][2], "--test-storage");
     }
 
     #[test]

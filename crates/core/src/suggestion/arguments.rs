@@ -223,17 +223,6 @@ impl Arguments {
         self
     }
 
-    /// Renames a flag that takes a value, without moving it.
-    pub(super) fn rename_flag(&mut self, from: &str, to: &str) {
-        for argument in &mut self.0 {
-            if let Argument::Flag { name, .. } = argument
-                && name == from
-            {
-                to.clone_into(name);
-            }
-        }
-    }
-
     pub fn flag_names(&self) -> impl Iterator<Item = &str> {
         self.0.iter().filter_map(Argument::flag_name)
     }

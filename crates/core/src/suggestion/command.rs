@@ -175,17 +175,6 @@ impl SuggestedCommand {
         self
     }
 
-    /// Gives each renamed flag its older name, which works the same.
-    pub(crate) fn use_older_flag_names(&mut self) {
-        for (current, older) in [
-            (Flag::COPY_ENDPOINT, Flag::ENDPOINT),
-            (Flag::LOCAL_ENDPOINT, Flag::ENDPOINT),
-            (Flag::TEST_STORAGE, Flag::STORAGE),
-        ] {
-            self.arguments.rename_flag(current, older);
-        }
-    }
-
     /// Makes the command read the output of `input` from stdin.
     pub fn piped_from(mut self, input: Self) -> Self {
         self.input = Some(Box::new(input));

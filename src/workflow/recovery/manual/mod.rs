@@ -38,7 +38,6 @@ use leeward_core::model::everest::everest_advice;
 use leeward_core::model::finding::Level;
 use leeward_core::model::incident::Stage;
 use leeward_core::model::path::RepoPath;
-use leeward_core::next_step::FlagOrder;
 use leeward_core::next_step::manual::{ManualCommands, plan_accepted};
 use leeward_core::plan::{self, ClusterPlan};
 use leeward_core::readiness::RehearsalError;
@@ -208,7 +207,7 @@ fn commands_for<'a>(
     request: &'a RecoveryRequest,
     access: &KubeOptions,
 ) -> ManualCommands<'a> {
-    let invocation = request.repository.invocation(FlagOrder::Plan);
+    let invocation = request.repository.invocation();
     let config = request.config.as_ref().filter(|file| !file.is_implicit);
     let settings = request.flags.settings.clone();
 

@@ -16,7 +16,6 @@ use leeward_core::model::everest::everest_advice;
 use leeward_core::model::finding::{Finding, ids};
 use leeward_core::model::object::Object;
 use leeward_core::model::selector::Selector;
-use leeward_core::next_step::FlagOrder;
 use leeward_core::next_step::manual::{ManualCommands, PausedBinlogs};
 use leeward_core::plan::LiveRecords;
 use crate::state::sites::{ListedCluster, SiteListing, UnlistedSite};
@@ -281,7 +280,7 @@ impl WatchedCluster {
         records: &LiveRecords,
         repository: &RepositoryOptions,
     ) -> Option<PausedBinlogs> {
-        let invocation = repository.invocation(FlagOrder::Plan);
+        let invocation = repository.invocation();
         let commands = ManualCommands {
             invocation: invocation.with_access(self.live.access.to_flags()),
             plan_flags: Arguments::new().switch(Flag::MANUAL),

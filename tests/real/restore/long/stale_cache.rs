@@ -52,7 +52,7 @@ pub(crate) fn binlogs_return_only_after_the_stale_cache_is_deleted(testbed: &Tes
     let mut env = start_incident(testbed, ["cleared-cache-a", "cleared-cache-b"]);
     env.incident.storage_a.restart().unwrap();
     restore_first_backup(&mut env);
-    env.take_test_backup(&["--storage", "minio-a"]);
+    env.take_test_backup(&["--test-storage", "minio-a"]);
 
     // At first only the schedules return.
     let plan = [

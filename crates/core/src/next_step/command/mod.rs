@@ -1,8 +1,8 @@
 //! Converts a [`Step`] into a command.
 
 pub(super) mod diagnosis;
+mod flag_groups;
 mod full_backup;
-mod order;
 
 use std::path::Path;
 
@@ -15,15 +15,13 @@ use crate::suggestion::Subcommand::{
 };
 use crate::suggestion::{Arguments, Flag, SuggestedCommand, placeholder};
 pub use full_backup::full_backup_command;
-use order::FlagGroups;
-pub use order::FlagOrder;
+use flag_groups::FlagGroups;
 
 /// The flags of the current run that a suggested command has to repeat.
 #[derive(Debug, Clone)]
 pub struct Invocation<'a> {
     pub repo: &'a Path,
     pub base: Option<&'a str>,
-    pub order: FlagOrder,
     /// The flags that choose the builder.
     pub build: Arguments,
     /// `--context` and `--kubeconfig`.
@@ -39,11 +37,10 @@ pub struct Invocation<'a> {
 }
 
 impl<'a> Invocation<'a> {
-    pub fn new(repo: &'a Path, base: Option<&'a str>, order: FlagOrder) -> Self {
+    pub fn new(repo: &'a Path, base: Option<&'a str>) -> Self {
         Self {
             repo,
             base,
-            order,
             build: Arguments::new(),
             access: Arguments::new(),
             verify_flags: Arguments::new(),
@@ -120,7 +117,7 @@ impl<'a> Invocation<'a> {
             }
         };
 
-        SuggestedCommand::leeward(subcommand).append(&flags.arrange(self.order))
+        SuggestedCommand::leeward(subcommand).append(&flags.into_arguments())
     }
 
     pub(super) fn advance_command(&self, reads_secrets: bool) -> SuggestedCommand {

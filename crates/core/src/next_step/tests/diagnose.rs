@@ -4,13 +4,12 @@ use std::path::Path;
 
 use super::invocation;
 use crate::diagnose::{Cause, Check, NextStep};
-use crate::next_step::FlagOrder;
 use crate::next_step::diagnose::{DiagnoseRun, ProbeChoices, Source};
 use crate::suggestion::Flag;
 
 fn run_with_log() -> DiagnoseRun<'static> {
     DiagnoseRun {
-        invocation: invocation(FlagOrder::Diagnosis),
+        invocation: invocation(),
         clusters: &[],
         storage: Some("a"),
         requested_storage: None,

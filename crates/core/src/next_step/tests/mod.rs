@@ -8,7 +8,7 @@ mod verify;
 
 use std::path::Path;
 
-use super::{FlagOrder, Invocation};
+use super::{Invocation};
 use crate::model::incident::{Action, Incident, Stage};
 
 const INCIDENT: &str = r#"
@@ -35,6 +35,6 @@ fn incident(action: Action, stage: Stage) -> Incident {
     }
 }
 
-fn invocation(order: FlagOrder) -> Invocation<'static> {
-    Invocation::new(Path::new("."), None, order)
+fn invocation() -> Invocation<'static> {
+    Invocation::new(Path::new("."), None)
 }

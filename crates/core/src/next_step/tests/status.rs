@@ -4,7 +4,7 @@ use super::{incident, invocation};
 use crate::lifecycle::{BackupEvidence, IncidentState, Rollout};
 use crate::model::incident::{Action, Incident, Stage};
 use crate::next_step::status::{IncidentProgress, Note, StageEvidence, StatusRow, list_commands};
-use crate::next_step::{BackupChoice, BackupProof, FlagOrder, Keys, Proposal, Step, Verification};
+use crate::next_step::{BackupChoice, BackupProof, Keys, Proposal, Step, Verification};
 
 fn after_backup(incident: &Incident) -> IncidentProgress<'_> {
     IncidentProgress {
@@ -77,7 +77,7 @@ fn a_shared_proposal_keeps_the_clusters_of_its_branch() {
     ];
     let lines = |cluster_count| {
         let merged = vec![&incident; cluster_count];
-        let commands = list_commands(&rows, merged, &invocation(FlagOrder::StatusSummary));
+        let commands = list_commands(&rows, merged, &invocation());
         commands.iter().map(ToString::to_string).collect::<Vec<_>>()
     };
 

@@ -5,7 +5,7 @@ use crate::fleet::Fleet;
 use crate::lifecycle::IncidentState;
 use crate::model::incident::{Action, Incident, Stage};
 use crate::next_step::verify::{ClusterResult, VerifyRun};
-use crate::next_step::{BackupChoice, FlagOrder, Keys};
+use crate::next_step::{BackupChoice, Keys};
 use crate::verify::Outcome::{self, Failed, Passed, Waiting};
 use crate::verify::{Check, CheckName, Verdict};
 
@@ -43,7 +43,7 @@ fn next_line(incident: &Incident, backups: &[Outcome], unselected: &[Incident]) 
         is_base_outdated: false,
     });
     let run = VerifyRun {
-        invocation: invocation(FlagOrder::Standard),
+        invocation: invocation(),
         incident: &incident.id,
         stage: None,
         cluster: None,

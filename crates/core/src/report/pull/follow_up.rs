@@ -9,7 +9,7 @@ use crate::lifecycle::{
     self, BackupEvidence, FailbackCondition, IncidentState, NextStep, Rollout, Undo,
 };
 use crate::model::incident::{Action, Stage};
-use crate::next_step::{FlagOrder, Invocation, Proposal, Step};
+use crate::next_step::{Invocation, Proposal, Step};
 use crate::plan::new_incident_command;
 use crate::report::escape::escaped;
 use crate::report::phrases::{group_by_ordered_key, pluralize};
@@ -87,7 +87,7 @@ impl FollowUp {
             propose_flags: self.cluster_flags.clone(),
             opens_pull_request: true,
             forge: Flag::FORGE.with_each(&self.forge),
-            ..Invocation::new(Path::new("."), self.base.as_deref(), FlagOrder::PullRequest)
+            ..Invocation::new(Path::new("."), self.base.as_deref())
         };
         let failback = Proposal::new(&self.incident_to_undo, Stage::Failback);
         invocation.command(&Step::Propose(failback))
