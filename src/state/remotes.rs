@@ -173,7 +173,7 @@ fn unreachable_hint(address: &RemoteAddress) -> String {
 }
 
 fn has_manifests(content: &[u8]) -> bool {
-    let documents = yaml::parse_documents(&encoding::likely_text(content)).unwrap_or_default();
+    let documents = yaml::parse_documents(&encoding::lossy_text(content)).unwrap_or_default();
     documents
         .iter()
         .any(|document| document["kind"].is_string())

@@ -11,7 +11,7 @@ use super::side::Side;
 use super::units::{Certainty, Unit};
 use leeward_core::discovery::{Root, UnownedFile};
 use leeward_adapters::errors::error_messages;
-use leeward_kustomize::encoding::likely_text;
+use leeward_kustomize::encoding::lossy_text;
 use leeward_core::model::finding::{Finding, Level, ids};
 use leeward_core::model::helm::FileDocument;
 use leeward_core::model::name::abbreviate_list;
@@ -210,7 +210,7 @@ fn build_unit(source: &RepoPath, base: &Side, head: &Side) -> anyhow::Result<Uni
 /// missing file has no documents.
 fn read_values(side: &Side, file: &RepoPath) -> anyhow::Result<Option<Vec<Object>>> {
     let bytes = side.read_file(file)?.unwrap_or_default();
-    let Ok(documents) = yaml::parse_helm_values(&likely_text(&bytes)) else {
+    let Ok(documents) = yaml::parse_helm_values(&lossy_text(&bytes)) else {
         return Ok(None);
     };
 

@@ -62,7 +62,7 @@ impl Settlement {
             return Ok(settlement);
         };
 
-        let config = Config::parse(&encoding::likely_text(&content))
+        let config = Config::parse(&encoding::lossy_text(&content))
             .context("failed to record the answers")?;
         settlement.config = Some(config);
         Ok(settlement)

@@ -6,7 +6,7 @@ use std::sync::LazyLock;
 use regex::Regex;
 
 use super::built::BuildTask;
-use leeward_kustomize::encoding::likely_text;
+use leeward_kustomize::encoding::lossy_text;
 use leeward_kustomize::files::{Entry, Files};
 use leeward_kustomize::{ReadError, Version};
 
@@ -42,7 +42,7 @@ fn detect_in_folder(files: &dyn Files, top: &str) -> Result<Option<Version>, Rea
                 // Skip `.git` and bare repositories such as `name.git`.
                 Entry::Folder if extension != "git" => folders.push(path),
                 Entry::File { .. } if matches!(extension, "yaml" | "yml") => {
-                    versions.extend(versions_in(&likely_text(&files.read(&path)?)));
+                    versions.extend(versions_in(&lossy_text(&files.read(&path)?)));
                 }
                 _ => {}
             }

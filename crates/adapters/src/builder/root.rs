@@ -35,7 +35,7 @@ impl Builder {
             return self.build_with_settings(files, root, &settings, extent);
         };
 
-        let text = encoding::likely_text(&read_build_input(files, path)?).into_owned();
+        let text = encoding::lossy_text(&read_build_input(files, path)?).into_owned();
         let documents =
             yaml::parse_helm_values(&text).with_context(|| format!("failed to read `{path}`"))?;
         let objects = documents.into_iter().enumerate().map(|(index, value)| {

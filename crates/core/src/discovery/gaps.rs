@@ -283,7 +283,7 @@ fn find_error(
     let concerns_cluster = |document: &str| {
         helm_markers::may_describe_cluster(document) || deploys_any(document, cluster_folders)
     };
-    let text = encoding::likely_text(bytes);
+    let text = encoding::lossy_text(bytes);
     if !documents::split(&text).any(concerns_cluster) {
         return None;
     }

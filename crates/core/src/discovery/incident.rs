@@ -91,7 +91,7 @@ pub fn find_incident_files(
                 .context("failed to read an incident")
         };
         let contains = |bytes: &[u8], marker: &[u8]| {
-            memmem::find(encoding::likely_text(bytes).as_bytes(), marker).is_some()
+            memmem::find(encoding::lossy_text(bytes).as_bytes(), marker).is_some()
         };
 
         let bytes = read(INCIDENT_FILE)?;

@@ -3,7 +3,7 @@
 
 use super::resolve::{PathKind, resolve};
 use crate::failure::Failure;
-use leeward_kustomize::encoding::likely_text;
+use leeward_kustomize::encoding::lossy_text;
 use leeward_kustomize::files::Files;
 use leeward_kustomize::read_manifest;
 use crate::model::path::RepoPath;
@@ -45,7 +45,7 @@ impl ManifestFile {
             }
         };
 
-        let text = likely_text(&bytes);
+        let text = lossy_text(&bytes);
         Ok(Self {
             content: classify_text(path, &text),
             is_skipped_by_argo: text.contains(ARGO_SKIP),

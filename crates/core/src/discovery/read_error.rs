@@ -56,7 +56,7 @@ impl UnreadableFile {
 /// Decodes a file. The error names the line of the first invalid character.
 pub(super) fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, Failure> {
     encoding::text(bytes).map_err(|reason| {
-        let text = encoding::likely_text(bytes);
+        let text = encoding::lossy_text(bytes);
         let is_invalid = |line: &str| line.contains(char::REPLACEMENT_CHARACTER);
         let message = match text.lines().position(is_invalid) {
             Some(index) => format!("{reason} in line {}", index + 1),

@@ -244,7 +244,7 @@ impl BuildInput {
 
 /// Reads a file as text, replacing invalid characters.
 pub(super) fn read_text(files: &dyn Files, file: &RepoPath) -> anyhow::Result<String> {
-    Ok(encoding::likely_text(&files.read(file.as_str())?).into_owned())
+    Ok(encoding::lossy_text(&files.read(file.as_str())?).into_owned())
 }
 
 /// Returns the valid documents of a YAML stream.

@@ -50,7 +50,7 @@ impl TextFile {
             },
             Err(failure) => Self {
                 path,
-                text: encoding::likely_text(bytes).into_owned(),
+                text: encoding::lossy_text(bytes).into_owned(),
                 encoding_error: Some(failure),
             },
         }
@@ -162,7 +162,7 @@ impl<'a> TreeScan<'a> {
             }
 
             let bytes = files.read(raw_path)?;
-            let content = encoding::likely_text(&bytes);
+            let content = encoding::lossy_text(&bytes);
             if KUSTOMIZATION_NAMES.contains(&path.name()) {
                 scan.kustomizations
                     .push(TextFile::decode(path.clone(), &bytes));
@@ -229,7 +229,7 @@ impl<'a> TreeScan<'a> {
             return Ok(None);
         }
         let bytes = self.files.read(path.as_str())?;
-        Ok((bytes.len() <= MAX_SOURCE_BYTES).then(|| encoding::likely_text(&bytes).into_owned()))
+        Ok((bytes.len() <= MAX_SOURCE_BYTES).then(|| encoding::lossy_text(&bytes).into_owned()))
     }
 
     /// Adds the kustomization files that are symbolic links.

@@ -61,7 +61,7 @@ impl ValuesFile<'_> {
         let mut secrets = secret_values(&expanded);
         // Search the raw text for secrets too. If a key is repeated, the parsed document has only
         // its last value.
-        secrets.extend(secret_values(&encoding::likely_text(self.bytes).into()));
+        secrets.extend(secret_values(&encoding::lossy_text(self.bytes).into()));
 
         let file = json_patch::parse(patch)
             .and_then(|operations| json_patch::apply(&mut expanded, &operations))
@@ -71,8 +71,8 @@ impl ValuesFile<'_> {
         // Record no lines if a replaced line has a secret, so that the record does not repeat it. A
         // revert can still restore the values from the patch alone.
         let mut lines = compare_lines(
-            &encoding::likely_text(self.bytes),
-            &encoding::likely_text(&file),
+            &encoding::lossy_text(self.bytes),
+            &encoding::lossy_text(&file),
         );
         let has_secret = |Replacement { was, .. }: &Replacement| {
             (secrets
@@ -100,7 +100,7 @@ impl ValuesFile<'_> {
     /// Refuses if somebody has changed a value that the patch wrote.
     pub fn revert(&self, patch: &[u8], record: &[u8]) -> Result<Vec<u8>, Failure> {
         let path = &self.document.path;
-        let record: EditRecord = yaml::parse(&encoding::likely_text(record))?;
+        let record: EditRecord = yaml::parse(&encoding::lossy_text(record))?;
         // The file may have been moved together with the overlay.
         let has_same_name = record.file.rsplit('/').next() == Some(path.name());
         if record.version != 1 || !has_same_name {
@@ -226,5 +226,5 @@ fn restore_lines(bytes: &[u8], replacements: &[Replacement]) -> Option<Vec<u8>> 
     }
     restored.push_str(&lines[copied..].concat());
 
-    Some(super::yaml_edit::encode_preserving_bom(bytes, &restored))
+    Some(encoding::encode_like(bytes, &restored))
 }

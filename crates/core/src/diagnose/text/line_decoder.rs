@@ -1,10 +1,11 @@
 //! Splits the bytes of a log into complete lines, with bounded memory.
 //!
-//! UTF-16, which some shells write on redirection, is converted to UTF-8. Input that is small
-//! enough to have been pasted can be buffered and cleaned up as a whole.
+//! UTF-16 with a byte order mark, which some shells write on redirection, is converted to UTF-8.
+//! Input that is small enough to have been pasted can be buffered and cleaned up as a whole.
 
 use std::borrow::Cow;
 
+use encoding_rs::{Decoder, UTF_8};
 use memchr::{memchr, memrchr};
 
 use super::paste::restore_pasted;
@@ -17,29 +18,26 @@ pub(crate) const MAX_LINE_BYTES: usize = 256 << 10;
 /// `MAX_LINE_BYTES`.
 const TRUNCATED_LINE_BYTES: usize = MAX_LINE_BYTES / 2;
 
-#[derive(Clone, Copy, Default)]
-enum Encoding {
-    /// Too few bytes have arrived to detect the encoding.
-    #[default]
-    Unknown,
-    /// ASCII or a superset, such as UTF-8.
-    Bytes,
-    /// UTF-16, with the function that decodes a code unit in the right byte order.
-    Utf16(fn([u8; 2]) -> u16),
-}
-
 /// Turns blocks into whole lines.
-#[derive(Default)]
 pub(crate) struct LineDecoder {
-    encoding: Encoding,
-    /// Bytes that are not decoded yet.
-    undecoded: Vec<u8>,
+    decoder: Decoder,
     /// Decoded bytes that have not been returned yet.
     pending: Vec<u8>,
     /// Whether the input is still being buffered as a possible paste.
     may_be_pasted: bool,
     /// Whether a buffered line exceeded `MAX_LINE_BYTES`, so that a part of it may be missing.
     pub(crate) has_overlong_line: bool,
+}
+
+impl Default for LineDecoder {
+    fn default() -> Self {
+        Self {
+            decoder: UTF_8.new_decoder(),
+            pending: Vec::new(),
+            may_be_pasted: false,
+            has_overlong_line: false,
+        }
+    }
 }
 
 impl LineDecoder {
@@ -54,7 +52,7 @@ impl LineDecoder {
     /// Consumes a block and returns the lines that it completes.
     pub(crate) fn feed(&mut self, block: &[u8]) -> Vec<u8> {
         let previous_length = self.pending.len();
-        self.decode(block);
+        self.decode(block, false);
         if self.may_be_pasted && self.pending.len() <= MAX_PASTE_BYTES {
             return Vec::new();
         }
@@ -81,7 +79,7 @@ impl LineDecoder {
 
     /// Returns the buffered input at the end of the log.
     pub(crate) fn finish(mut self) -> Vec<u8> {
-        self.pending.append(&mut self.undecoded);
+        self.decode(&[], true);
         if self.may_be_pasted {
             restore_pasted(&String::from_utf8_lossy(&self.pending)).into_bytes()
         } else {
@@ -90,49 +88,14 @@ impl LineDecoder {
     }
 
     /// Decodes a block and appends it to `pending`.
-    fn decode(&mut self, block: &[u8]) {
-        if matches!(self.encoding, Encoding::Bytes) {
-            self.pending.extend_from_slice(block);
-            return;
-        }
-
-        self.undecoded.extend_from_slice(block);
-        if matches!(self.encoding, Encoding::Unknown) {
-            self.encoding = match self.undecoded[..] {
-                [] | [_] | [_, _] | [_, _, _] => return,
-                // Without a byte order mark, detect UTF-16 by its zero bytes: logs start with ASCII
-                // characters.
-                [0xff, 0xfe, ..] | [1..=127, 0, 1..=127, 0, ..] => {
-                    Encoding::Utf16(u16::from_le_bytes)
-                }
-                [0xfe, 0xff, ..] | [0, 1..=127, 0, 1..=127, ..] => {
-                    Encoding::Utf16(u16::from_be_bytes)
-                }
-                _ => Encoding::Bytes,
-            };
-        }
-
-        let Encoding::Utf16(decode_unit) = self.encoding else {
-            return self.pending.append(&mut self.undecoded);
-        };
-
-        let mut units: Vec<u16> = self
-            .undecoded
-            .as_chunks::<2>()
-            .0
-            .iter()
-            .map(|pair| decode_unit([pair[0], pair[1]]))
-            .collect();
-
-        // Hold back a trailing high surrogate: its second half comes with the next block.
-        units.pop_if(|last| (0xd800..0xdc00).contains(last));
-        self.undecoded.drain(..units.len() * 2);
-        self.pending.extend(
-            String::from_utf16_lossy(&units)
-                .trim_start_matches('\u{feff}')
-                .bytes(),
-        );
+    fn decode(&mut self, block: &[u8], is_last: bool) {
+        let capacity = self.decoder.max_utf8_buffer_length(block.len());
+        let mut text = String::with_capacity(capacity.expect("a block is small"));
+        // With this capacity, the decoder consumes the whole block.
+        let _progress = self.decoder.decode_to_string(block, &mut text, is_last);
+        self.pending.extend_from_slice(text.as_bytes());
     }
+
 }
 
 /// Truncates an overlong line. The cut is at a space, because a partial secret might not be
@@ -171,28 +134,21 @@ mod tests {
             (0xfeff_u16.to_be_bytes(), u16::to_be_bytes),
         ] {
             let bare: Vec<u8> = text.encode_utf16().flat_map(encode_unit).collect();
-            let marked: Vec<u8> = byte_order_mark.into_iter().chain(bare.clone()).collect();
+            let marked: Vec<u8> = byte_order_mark.into_iter().chain(bare).collect();
             for size in 1..7 {
                 assert_eq!(decoded(&marked, size), text.as_bytes(), "{size}");
-                assert_eq!(decoded(&bare, size), text.as_bytes(), "{size}");
             }
         }
     }
 
     #[test]
-    fn leaves_other_bytes_as_they_are() {
-        for bytes in [
-            &b"plain\n"[..],
-            b"\xff",
-            b"\xe9t\xe9\n",
-            b"",
-            b"x",
-            b"x\0",
-            b"x\0y",
-        ] {
+    fn replaces_only_invalid_bytes() {
+        for bytes in [&b"plain\n"[..], b"\xff", b"\xe9t\xe9\n", b"", b"x", b"x\0y"] {
+            let expected = String::from_utf8_lossy(bytes);
             for size in 1..3 {
-                assert_eq!(decoded(bytes, size), bytes);
+                assert_eq!(decoded(bytes, size), expected.as_bytes());
             }
         }
     }
+
 }

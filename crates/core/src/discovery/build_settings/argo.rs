@@ -67,7 +67,7 @@ pub(super) fn read(
             continue;
         }
         let bytes = read_build_input(files, file)?;
-        let documents = yaml::parse_documents(&encoding::likely_text(&bytes))
+        let documents = yaml::parse_documents(&encoding::lossy_text(&bytes))
             .with_context(|| format!("cannot read `{file}`"))?;
         for document in documents {
             if document["kustomize"].is_object() {

@@ -237,7 +237,7 @@ impl<'a> HelmReleaseReader<'a> {
 
         // A generated ConfigMap has no file of its own, so look for the build input with the same
         // text. If there are several, prefer the file that defines the ConfigMap.
-        let text = encoding::likely_text(&bytes);
+        let text = encoding::lossy_text(&bytes);
         let same_text = self
             .files_by_text
             .get(&*text)

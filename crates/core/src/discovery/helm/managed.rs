@@ -237,7 +237,7 @@ impl Candidate<'_> {
             let documents = match decode(&bytes).and_then(|text| yaml::parse_helm_values(&text)) {
                 Ok(documents) => documents,
                 Err(cause) => {
-                    if !is_template(&encoding::likely_text(&bytes)) {
+                    if !is_template(&encoding::lossy_text(&bytes)) {
                         self.reject(UnreadableFile::new(&path, cause), errors);
                     }
                     continue;

@@ -10,7 +10,7 @@ use super::tree::SecretTree;
 use crate::discovery::kustomization::{self, Kustomization};
 use crate::discovery::{Owner, Root, documents, list_local_inputs, scan};
 use crate::failure::Failure;
-use leeward_kustomize::encoding::likely_text;
+use leeward_kustomize::encoding::lossy_text;
 use leeward_kustomize::files::{Entry, Files};
 use crate::model::argo::argo_sources;
 use crate::model::cluster::ClusterId;
@@ -234,7 +234,7 @@ impl Manifests {
 
     fn read_file(&mut self, files: &dyn Files, file: RepoPath) -> anyhow::Result<()> {
         let bytes = files.read(file.as_str())?;
-        let text = likely_text(&bytes);
+        let text = lossy_text(&bytes);
 
         let values = if kustomization::KUSTOMIZATION_FILE_NAMES.contains(&file.name()) {
             read_generators(&text)
@@ -259,7 +259,7 @@ impl Manifests {
             .flat_map(|object| list_env_files(&file, object))
         {
             if let Some(Entry::File { .. }) = files.entry(env_file.as_str())? {
-                let content = likely_text(&files.read(env_file.as_str())?).into_owned();
+                let content = lossy_text(&files.read(env_file.as_str())?).into_owned();
                 self.env_files.insert(env_file, content);
             }
         }

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 use super::diff::{KeyRename, edit_document};
 use super::outline::{Collection, CollectionStyle};
-use super::{encode_preserving_bom, lines};
+use super::{lines};
 use crate::failure::Failure;
 use leeward_kustomize::encoding;
 use crate::model::helm::ValuesLocation;
@@ -100,7 +100,7 @@ impl YamlFile {
     pub fn to_bytes(&self) -> Option<Vec<u8>> {
         let text = self.texts.concat();
         ((self.parser)(&text).ok()? == self.values)
-            .then(|| encode_preserving_bom(&self.original, &text))
+            .then(|| encoding::encode_like(&self.original, &text))
     }
 }
 

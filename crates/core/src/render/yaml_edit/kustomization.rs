@@ -17,7 +17,7 @@ use serde_json::Value;
 use super::editor::SourceText;
 use super::outline::{Collection, CollectionStyle};
 use super::write::format_flow_entry;
-use super::{encode_preserving_bom, lines, parses_to};
+use super::{lines, parses_to};
 use crate::failure::{Failure, refused};
 use leeward_kustomize::encoding;
 use crate::model::yaml;
@@ -67,7 +67,7 @@ pub fn insert_items(file: &[u8], items: &[KustomizationItem]) -> Result<Vec<u8>,
 
     let edited = append_to_list(&SourceText::new(&text), &key, &missing, &expected);
     edited
-        .map(|edited| encode_preserving_bom(file, &edited))
+        .map(|edited| encoding::encode_like(file, &edited))
         .ok_or_else(|| cannot_insert_error(&text, first))
 }
 
@@ -123,7 +123,7 @@ pub fn remove_item(file: &[u8], path: &str) -> Result<Option<Vec<u8>>, Failure> 
             refused(format!("cannot edit the entry `{path}` of `{key}` without changing the rest of the file"))
                 .hint(format!("keep the entry, and write `{key}:` as a block list without anchors or aliases"))
         })?;
-        return Ok(Some(encode_preserving_bom(file, &edited)));
+        return Ok(Some(encoding::encode_like(file, &edited)));
     }
 
     Ok(None)
@@ -168,7 +168,7 @@ pub fn try_remove_items(file: &[u8], paths: &[String]) -> Option<Vec<u8>> {
         }
     }
 
-    Some(edited.map_or_else(|| file.to_vec(), |text| encode_preserving_bom(file, &text)))
+    Some(edited.map_or_else(|| file.to_vec(), |text| encoding::encode_like(file, &text)))
 }
 
 /// Returns the text with `items` at the end of the list `key`, provided that it parses to

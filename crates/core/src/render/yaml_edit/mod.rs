@@ -28,7 +28,6 @@ pub(crate) use write::write_document;
 
 use serde_json::Value;
 
-use leeward_kustomize::encoding;
 use crate::model::yaml;
 
 /// Returns whether `text` is a single document with the value `expected`.
@@ -36,14 +35,3 @@ fn parses_to(text: &str, expected: &Value) -> bool {
     yaml::parse_documents(text).is_ok_and(|documents| documents == std::slice::from_ref(expected))
 }
 
-/// Encodes `text` with the encoding and the byte order mark of the file `original`.
-pub(super) fn encode_preserving_bom(original: &[u8], text: &str) -> Vec<u8> {
-    // `encoded_like` writes the mark of UTF-16, but not that of UTF-8.
-    let utf8_mark = "\u{feff}".as_bytes();
-    let mark = if original.starts_with(utf8_mark) {
-        utf8_mark
-    } else {
-        &[]
-    };
-    [mark, &encoding::encoded_like(original, text)].concat()
-}

@@ -1,6 +1,6 @@
 //! Line diffs of the files and objects that a plan changes.
 
-use leeward_kustomize::encoding::likely_text;
+use leeward_kustomize::encoding::lossy_text;
 
 /// Returns the unified diff of two texts with three lines of context.
 pub fn unified_diff(before: &str, after: &str, name: &str) -> String {
@@ -13,8 +13,8 @@ pub fn unified_diff(before: &str, after: &str, name: &str) -> String {
 
 /// Summarizes the added and removed lines of a file: `+ 2 lines`, `+ 2 - 1 lines`.
 pub fn changed_lines(before: &[u8], after: &[u8]) -> String {
-    let before = likely_text(before);
-    let after = likely_text(after);
+    let before = lossy_text(before);
+    let after = lossy_text(after);
     let diff = similar::TextDiff::from_lines(before.as_ref(), after.as_ref());
     let count = |tag| {
         diff.iter_all_changes()
