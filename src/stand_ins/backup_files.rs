@@ -111,5 +111,5 @@ pub(super) fn binlog(
 }
 
 pub(super) fn md5_hex(content: &[u8]) -> String {
-    format!("{:032x}", u128::from_be_bytes(Md5::digest(content).into()))
+    hex::encode(Md5::digest(content))
 }

@@ -35,7 +35,6 @@ use leeward_core::render::setup::{
     render_config_with_buffers, render_scheduled_cronjob, render_scheduled_pipeline,
 };
 use leeward_core::report::{FileOutcome, FindingReport, InitFile, InitReport, SourceReport};
-use leeward_adapters::s3::hex;
 use leeward_core::setup::{
     Account, AdvanceSchedule, BufferDraft, CiSystem, ContextChoice, ContextSource, DeployedKinds,
     GITLAB_ENTRY_FILE, GITLAB_JOBS_FILE, InstallStatus, Interval, PinnedArchive, Program,
@@ -388,7 +387,7 @@ impl Initializer<'_> {
 
         let program = Program {
             path: path.display().to_string(),
-            sha256: hex(&Sha256::digest(content)),
+            sha256: hex::encode(Sha256::digest(content)),
         };
         let archive = PinnedArchive {
             url: String::new(),

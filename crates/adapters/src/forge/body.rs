@@ -246,10 +246,7 @@ fn parse_digests(text: &str) -> Option<Digests> {
 /// Returns a short digest that ignores the style of line endings and surrounding whitespace.
 pub(super) fn digest(text: &str) -> String {
     let digest = Sha256::digest(text.replace("\r\n", "\n").trim().as_bytes());
-    digest
-        .iter()
-        .take(DIGEST_BYTES)
-        .fold(String::new(), |text, byte| text + &format!("{byte:02x}"))
+    hex::encode(&digest[..DIGEST_BYTES])
 }
 
 #[cfg(test)]

@@ -73,7 +73,6 @@ pub use location::{AddressingStyle, S3Location, TlsTrust, UnsupportedStorage};
 pub use permissions::test_permissions_via;
 pub use permissions::{OperationTest, PermissionReport};
 pub use policy::backup_policy;
-pub use sign::hex;
 pub use stalled::StalledServers;
 pub use storage_probe::{StorageProbe, test_object_name};
 

@@ -405,7 +405,10 @@ impl RequestSigner {
             .checked_add(elapsed.unwrap_or_default())
             .unwrap_or(self.now);
 
-        let (headers, signature) = sign_request(credentials, &self.region, now, &request);
+        // Signing fails only for a URL that is no valid URI. The HTTP client reports that error.
+        let Ok((headers, signature)) = sign_request(credentials, &self.region, now, &request) else {
+            return request;
+        };
         S3Request {
             headers,
             redactor: match &self.series {

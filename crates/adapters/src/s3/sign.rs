@@ -3,13 +3,16 @@
 //! Like the backup tools, leeward signs in headers. A presigned URL would put credentials where
 //! servers and proxies log them, and could expire sooner than a backup's signature.
 
-use hmac::{Hmac, KeyInit as _, Mac as _};
+use aws_credential_types::Credentials;
+use aws_sigv4::http_request::{
+    PayloadChecksumKind, PercentEncodingMode, SignableBody, SignableRequest, SigningError,
+    SigningSettings, UriPathNormalizationMode, sign,
+};
+use aws_sigv4::sign::v4;
 use jiff::Timestamp;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
-use reqwest::Url;
-use reqwest::header::{AUTHORIZATION, HeaderMap, HeaderName, HeaderValue};
+use reqwest::header::{HeaderMap, HeaderValue};
 use secrecy::ExposeSecret as _;
-use sha2::{Digest as _, Sha256};
 
 use super::S3Credentials;
 use super::request::S3Request;
@@ -22,13 +25,11 @@ const QUERY_ESCAPES: &AsciiSet = &NON_ALPHANUMERIC
     .remove(b'~');
 /// Object keys keep their slashes.
 const KEY_ESCAPES: &AsciiSet = &QUERY_ESCAPES.remove(b'/');
-const ALGORITHM: &str = "AWS4-HMAC-SHA256";
-
 pub(super) fn encode_key(key: &str) -> String {
     utf8_percent_encode(key, KEY_ESCAPES).to_string()
 }
 
-/// Returns the fields percent-encoded and sorted, as the signature requires.
+/// Returns the fields percent-encoded and sorted, so that the server sees them as they are signed.
 pub(super) fn canonical_query(fields: &[(&str, &str)]) -> String {
     let encoded = |text: &str| utf8_percent_encode(text, QUERY_ESCAPES).to_string();
     let mut fields: Vec<String> = fields
@@ -45,68 +46,46 @@ pub(super) fn sign_request(
     region: &str,
     now: Timestamp,
     request: &S3Request,
-) -> (HeaderMap, String) {
-    let time = now.strftime("%Y%m%dT%H%M%SZ").to_string();
-    let day = now.strftime("%Y%m%d").to_string();
-    let scope = format!("{day}/{region}/s3/aws4_request");
+) -> Result<(HeaderMap, String), SigningError> {
+    let token = credentials.token.as_ref();
+    let identity = Credentials::new(
+        credentials.access_key.expose_secret(),
+        credentials.secret_key.expose_secret(),
+        token.map(|token| token.expose_secret().to_owned()),
+        None,
+        "leeward",
+    )
+    .into();
+    let params = v4::SigningParams::builder()
+        .identity(&identity)
+        .region(region)
+        .name("s3")
+        .time(now.into())
+        .settings(s3_settings())
+        .build()
+        .expect("every required parameter is set");
+    let signable = SignableRequest::new(
+        request.method.as_str(),
+        request.url.as_str(),
+        std::iter::empty(),
+        SignableBody::Bytes(&request.body),
+    )?;
 
-    let body_hash = hex(&Sha256::digest(&request.body));
-    let mut amz_headers = vec![
-        ("x-amz-content-sha256", body_hash.as_str()),
-        ("x-amz-date", time.as_str()),
-    ];
-    amz_headers.extend(
-        credentials
-            .token
-            .as_ref()
-            .map(|token| ("x-amz-security-token", token.expose_secret())),
-    );
+    let (instructions, signature) = sign(signable, &params.into())?.into_parts();
+    let mut headers = HeaderMap::new();
+    for header in instructions.into_parts().0 {
+        headers.insert(header.name(), sensitive_header(header.value()));
+    }
+    Ok((headers, signature))
+}
 
-    // The signed headers have to be in alphabetical order. The HTTP client adds `host` itself.
-    let host = host(&request.url);
-    let mut signed_headers = vec![("host", host.as_str())];
-    signed_headers.extend_from_slice(&amz_headers);
-    let header_lines: Vec<String> = signed_headers
-        .iter()
-        .map(|(name, value)| format!("{name}:{value}\n"))
-        .collect();
-    let header_names = signed_headers
-        .iter()
-        .map(|(name, _)| *name)
-        .collect::<Vec<_>>()
-        .join(";");
-
-    let path = request.url.path();
-    let query = request.url.query().unwrap_or_default();
-    let canonical_request = format!(
-        "{}\n{path}\n{query}\n{}\n{header_names}\n{body_hash}",
-        request.method,
-        header_lines.concat()
-    );
-    let string_to_sign = format!(
-        "{ALGORITHM}\n{time}\n{scope}\n{}",
-        hex(&Sha256::digest(canonical_request))
-    );
-
-    // The signing key is a chain of HMACs over the day, the region, `s3` and `aws4_request`.
-    let secret = format!("AWS4{}", credentials.secret_key.expose_secret());
-    let signing_key = scope
-        .split('/')
-        .fold(secret.into_bytes(), |signing_key, part| {
-            hmac_sha256(&signing_key, part)
-        });
-    let signature = hex(&hmac_sha256(&signing_key, &string_to_sign));
-
-    let access_key = credentials.access_key.expose_secret();
-    let authorization = format!(
-        "{ALGORITHM} Credential={access_key}/{scope},SignedHeaders={header_names},Signature={signature}"
-    );
-    let mut headers: HeaderMap = amz_headers
-        .iter()
-        .map(|(name, value)| (HeaderName::from_static(name), sensitive_header(value)))
-        .collect();
-    headers.insert(AUTHORIZATION, sensitive_header(&authorization));
-    (headers, signature)
+/// Unlike other services of AWS, S3 signs the path as it is sent, and requires the hash of the body.
+fn s3_settings() -> SigningSettings {
+    let mut settings = SigningSettings::default();
+    settings.percent_encoding_mode = PercentEncodingMode::Single;
+    settings.uri_path_normalization_mode = UriPathNormalizationMode::Disabled;
+    settings.payload_checksum_kind = PayloadChecksumKind::XAmzSha256;
+    settings
 }
 
 /// Returns a header value that `Debug` output hides.
@@ -117,27 +96,10 @@ fn sensitive_header(text: &str) -> HeaderValue {
     value
 }
 
-/// Returns the value of the `Host` header.
-fn host(url: &Url) -> String {
-    let host = url.host_str().unwrap_or_default();
-    url.port()
-        .map_or_else(|| host.to_owned(), |port| format!("{host}:{port}"))
-}
-
-fn hmac_sha256(key: &[u8], text: &str) -> Vec<u8> {
-    let mut mac = Hmac::<Sha256>::new_from_slice(key).expect("HMAC takes keys of any length");
-    mac.update(text.as_bytes());
-    mac.finalize().into_bytes().to_vec()
-}
-
-pub fn hex(bytes: &[u8]) -> String {
-    let digits: Vec<String> = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
-    digits.concat()
-}
-
 #[cfg(test)]
 mod tests {
-    use reqwest::Method;
+    use reqwest::header::AUTHORIZATION;
+    use reqwest::{Method, Url};
 
     use super::super::request_kind::RequestKind;
     use super::*;
@@ -162,6 +124,7 @@ mod tests {
             "2013-05-24T00:00:00Z".parse().unwrap(),
             &request,
         )
+        .unwrap()
     }
 
     #[test]
@@ -172,8 +135,8 @@ mod tests {
             "34b48302e7b5fa45bde8084f4b7868a86f0a534bc59db6670ed5711ef69dc6f7"
         );
 
-        let authorization = "AWS4-HMAC-SHA256 Credential=AKIAIOSFODNN7EXAMPLE/20130524/us-east-1/s3/aws4_request,\
-                             SignedHeaders=host;x-amz-content-sha256;x-amz-date,Signature=34b48302e7b5fa45bde8084f4b7868a86f0a534bc59db6670ed5711ef69dc6f7";
+        let authorization = "AWS4-HMAC-SHA256 Credential=AKIAIOSFODNN7EXAMPLE/20130524/us-east-1/s3/aws4_request, \
+                             SignedHeaders=host;x-amz-content-sha256;x-amz-date, Signature=34b48302e7b5fa45bde8084f4b7868a86f0a534bc59db6670ed5711ef69dc6f7";
         assert_eq!(headers[AUTHORIZATION].to_str().unwrap(), authorization);
         assert!(
             headers.values().all(HeaderValue::is_sensitive),

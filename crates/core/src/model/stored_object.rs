@@ -19,11 +19,10 @@ pub struct Md5Digest(u128);
 impl Md5Digest {
     /// Parses exactly 32 hexadecimal digits.
     pub fn from_hex(text: &str) -> Option<Self> {
-        if text.len() != 32 || !text.bytes().all(|byte| byte.is_ascii_hexdigit()) {
-            return None;
-        }
-        u128::from_str_radix(text, 16).ok().map(Self)
+        let bytes = hex::FromHex::from_hex(text).ok()?;
+        Some(Self(u128::from_be_bytes(bytes)))
     }
+
 }
 
 impl From<[u8; 16]> for Md5Digest {

@@ -311,8 +311,5 @@ pub fn listing_digest<'a>(names: impl IntoIterator<Item = &'a str>) -> String {
         hasher.update(name);
         hasher.update("\n");
     }
-    hasher
-        .finalize()
-        .iter()
-        .fold(String::new(), |text, byte| text + &format!("{byte:02x}"))
+    hex::encode(hasher.finalize())
 }

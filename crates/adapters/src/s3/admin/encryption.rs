@@ -182,15 +182,8 @@ mod tests {
 
     const SECRET: &str = "only-on-loopback-1";
 
-    fn from_hex(hex: &str) -> Vec<u8> {
-        let digits: Vec<u8> = hex
-            .bytes()
-            .filter_map(|digit| char::from(digit).to_digit(16)?.try_into().ok())
-            .collect();
-        digits
-            .chunks(2)
-            .map(|pair| pair[0] << 4 | pair[1])
-            .collect()
+    fn from_hex(text: &str) -> Vec<u8> {
+        hex::decode(text.split_whitespace().collect::<String>()).unwrap()
     }
 
     #[test]

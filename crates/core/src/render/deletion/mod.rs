@@ -141,8 +141,7 @@ impl DeletionScript<'_> {
             hasher.update("\n");
         }
 
-        let bytes = hasher.finalize().into_iter().take(DIGEST_BYTES);
-        bytes.fold(String::new(), |text, byte| text + &format!("{byte:02x}"))
+        hex::encode(&hasher.finalize()[..DIGEST_BYTES])
     }
 }
 
