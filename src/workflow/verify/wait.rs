@@ -3,6 +3,7 @@
 
 use std::time::{Duration, Instant};
 
+use backon::{BackoffBuilder as _, ExponentialBuilder};
 use jiff::Timestamp;
 
 use super::poll::PollResult;
@@ -18,10 +19,9 @@ const MIN_POLL_TIMEOUT: Duration = Duration::from_secs(10);
 const MAX_REFETCH_TIMEOUT: Duration = Duration::from_secs(15);
 const MIN_REFETCH_TIMEOUT: Duration = Duration::from_secs(1);
 
-const FIRST_PAUSE: Duration = Duration::from_secs(1);
-/// Changes of objects that are not watched, such as pods and Flux sources, are noticed within this
-/// time.
-const MAX_PAUSE: Duration = Duration::from_secs(15);
+/// Changes of objects that are not watched, such as pods and Flux sources, are noticed within the
+/// longest pause.
+const PAUSES: ExponentialBuilder = ExponentialBuilder::new().with_min_delay(Duration::from_secs(1)).with_factor(1.5).with_max_delay(Duration::from_secs(15)).without_max_times();
 /// Limits the polling rate if a watched object changes constantly.
 const MIN_PAUSE: Duration = Duration::from_millis(250);
 
@@ -34,7 +34,8 @@ pub(super) struct PollTimer {
     /// The wall-clock time at `started`.
     started_at: Timestamp,
     timeout: Duration,
-    backoff: Duration,
+    /// The number of pauses since the last change.
+    pause_count: usize,
     /// The time of the last poll without transient errors, or else of the API server's first
     /// response.
     last_contact: Option<Instant>,
@@ -46,7 +47,7 @@ impl PollTimer {
             started: Instant::now(),
             started_at: now,
             timeout,
-            backoff: FIRST_PAUSE,
+            pause_count: 0,
             last_contact: None,
         }
     }
@@ -84,9 +85,9 @@ impl PollTimer {
             return None;
         }
 
-        let pause = self.backoff.min(remaining);
-        self.backoff = (self.backoff * 3 / 2).min(MAX_PAUSE);
-        Some(pause)
+        let pause = PAUSES.build().nth(self.pause_count)?;
+        self.pause_count += 1;
+        Some(pause.min(remaining))
     }
 
     pub(super) fn can_verdict_change(&self, result: &PollResult, is_fetching: bool) -> bool {
@@ -111,7 +112,7 @@ impl PollTimer {
     }
 
     pub(super) fn reset_backoff(&mut self) {
-        self.backoff = FIRST_PAUSE;
+        self.pause_count = 0;
     }
 }
 

@@ -15,13 +15,13 @@ use super::body::{has_marker, has_other_plan};
 use super::error::{ApiError, ApiErrorKind};
 use super::kind::ForgeKind;
 use super::types::{Author, Marker, PullRequest, PullRequestSpec, PullRequestState};
-use crate::net::backoff::{Backoff, jitter};
+use backon::{BackoffBuilder as _, ExponentialBuilder};
 
-/// The number of polls for another run to open the pull request, about six seconds in total.
-const MAX_OPEN_POLLS: u32 = 4;
-/// The number of polls for another run to add the labels, a little over one second in total.
-const MAX_LABEL_POLLS: u32 = 2;
-const BACKOFF: Backoff = Backoff::doubling(Duration::from_millis(400));
+/// The polls for another run to open the pull request, for at least six seconds. Jitter keeps
+/// concurrent runs from giving up at the same moment.
+const OPEN_POLLS: ExponentialBuilder = ExponentialBuilder::new().with_min_delay(Duration::from_millis(400)).with_max_times(4).with_jitter();
+/// The polls for another run to add the labels, for at least one second.
+const LABEL_POLLS: ExponentialBuilder = OPEN_POLLS.with_max_times(2);
 
 /// The user that the token belongs to.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -146,8 +146,8 @@ impl Forge {
             return Ok(None);
         }
 
-        for attempt in 0..MAX_OPEN_POLLS {
-            back_off(attempt);
+        for delay in OPEN_POLLS.build() {
+            pause_for_other_run(delay);
             let found = self.find_current(&spec.head, &spec.base, marker)?;
             if let Some(pull) = found.filter(|pull| pull.state.is_open()) {
                 return self.wait_for_labels(pull, spec, marker).map(Some);
@@ -164,14 +164,14 @@ impl Forge {
         spec: &PullRequestSpec,
         marker: &Marker,
     ) -> Result<PullRequest, ApiError> {
-        for attempt in 0..MAX_LABEL_POLLS {
+        for delay in LABEL_POLLS.build() {
             let is_from_other_run = pull.is_ours && !spec.moved_branch;
             let has_all_labels = missing_names(&spec.labels, &pull.labels).is_empty();
             if has_all_labels || !is_from_other_run {
                 break;
             }
 
-            back_off(attempt);
+            pause_for_other_run(delay);
             let found = self.find_current(&spec.head, &spec.base, marker)?;
             pull = found
                 .filter(|found| found.number == pull.number && found.state.is_open())
@@ -201,10 +201,9 @@ pub(super) fn missing_names(wanted: &[String], existing: &[String]) -> Vec<Strin
         .collect()
 }
 
-/// Sleeps with exponential backoff. Jitter keeps concurrent runs from giving up at the same moment.
-fn back_off(attempt: u32) {
+fn pause_for_other_run(delay: Duration) {
     let _timer = tracing::info_span!("wait for the pull request of another run");
-    std::thread::sleep(BACKOFF.delay(attempt) + jitter(BACKOFF.initial));
+    std::thread::sleep(delay);
 }
 
 #[cfg(test)]

@@ -14,7 +14,8 @@ use super::api::{
 };
 use super::error::{ApiError, ApiErrorKind};
 use super::kind::ForgeKind;
-use super::retry::unknown_branch_delay;
+use super::retry::UNKNOWN_BRANCH_BACKOFF;
+use backon::BlockingRetryable as _;
 use super::types::{PullRequest, PullRequestSpec, PullRequestState};
 use leeward_core::model::percent;
 
@@ -64,20 +65,16 @@ impl Api for GitLab {
             "description": spec.body, "labels": spec.labels.join(","),
         });
 
-        let mut delays = (0..).map_while(unknown_branch_delay);
-        loop {
-            let error = match client.create("merge_requests", &body) {
-                Ok(created) => return parse_merge_request(&created),
-                Err(error) => error,
-            };
-            match delays.next() {
-                Some(delay) if error.kind == ApiErrorKind::UnknownBranch => {
-                    let _timer = tracing::info_span!("wait until GitLab knows the branch");
-                    std::thread::sleep(delay);
-                }
-                _ => return Err(error),
-            }
-        }
+        let create = || client.create("merge_requests", &body);
+        let created = create
+            .retry(UNKNOWN_BRANCH_BACKOFF)
+            .when(|error| error.kind == ApiErrorKind::UnknownBranch)
+            .sleep(|delay| {
+                let _timer = tracing::info_span!("wait until GitLab knows the branch");
+                std::thread::sleep(delay);
+            })
+            .call()?;
+        parse_merge_request(&created)
     }
 
     fn add_labels(

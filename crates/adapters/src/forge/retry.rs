@@ -10,18 +10,17 @@ use jiff::Timestamp;
 
 use super::error::{ApiError, ApiErrorKind, Retry};
 use super::response::ForgeResponse;
-use crate::net::backoff::Backoff;
+use backon::{BackoffBuilder as _, ExponentialBuilder};
 
 /// Enough retries to outlast a restart of about ten seconds.
-pub(super) const MAX_RETRIES: u32 = 6;
+pub(super) const MAX_RETRIES: usize = 6;
 /// The limit until the first request succeeds, about three seconds in total.
-pub(super) const MAX_INITIAL_RETRIES: u32 = 4;
+pub(super) const MAX_INITIAL_RETRIES: usize = 4;
 /// The limit for status 500, which is less likely to pass than a gateway error.
-const MAX_INTERNAL_ERROR_RETRIES: u32 = 3;
-const BACKOFF: Backoff = Backoff::doubling(Duration::from_millis(200));
+const MAX_INTERNAL_ERROR_RETRIES: usize = 3;
+const BACKOFF: ExponentialBuilder = ExponentialBuilder::new().with_min_delay(Duration::from_millis(200)).with_max_times(MAX_RETRIES);
 /// GitLab's API can take 40 seconds to learn of a pushed branch. These retries span a minute.
-const MAX_BRANCH_RETRIES: u32 = 7;
-const BRANCH_BACKOFF: Backoff = Backoff::doubling(Duration::from_millis(500));
+pub(super) const UNKNOWN_BRANCH_BACKOFF: ExponentialBuilder = ExponentialBuilder::new().with_min_delay(Duration::from_millis(500)).with_max_times(7);
 /// GitHub's recommended wait after a secondary rate limit that specifies no time.
 const SECONDARY_LIMIT_WAIT: Duration = Duration::from_mins(1);
 /// How much of a response is searched for the message of a rate limit.
@@ -38,7 +37,7 @@ pub(super) enum Idempotence {
 pub(super) fn retry_delay(
     outcome: &Result<ForgeResponse, ApiError>,
     idempotence: Idempotence,
-    retries: u32,
+    retries: usize,
 ) -> Option<Duration> {
     let is_idempotent = idempotence == Idempotence::Idempotent;
     let (should_retry, wait) = match outcome {
@@ -68,13 +67,8 @@ pub(super) fn retry_delay(
         }
     };
 
-    should_retry.then(|| wait.max(BACKOFF.delay(retries)))
-}
-
-/// Returns the delay before the next attempt to use a branch that the forge does not know yet, or
-/// `None` to give up.
-pub(super) fn unknown_branch_delay(retries: u32) -> Option<Duration> {
-    (retries < MAX_BRANCH_RETRIES).then(|| BRANCH_BACKOFF.delay(retries))
+    let backoff = BACKOFF.build().nth(retries)?;
+    should_retry.then(|| wait.max(backoff))
 }
 
 /// Returns the wait that the `Retry-After` or rate limit headers request.

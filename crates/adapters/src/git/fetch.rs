@@ -6,11 +6,12 @@
 
 use std::collections::BTreeSet;
 use std::thread::sleep;
+use std::time::Duration;
 
 use anyhow::Context as _;
 use git2::{Oid, Reference};
 
-use super::backoff::retry_delay;
+use backon::{BackoffBuilder as _, ExponentialBuilder};
 use super::commit_info::Commit;
 use super::hints;
 use super::remote::{Remote, RemoteError, RemoteErrorKind, RemoteRefs};
@@ -19,7 +20,7 @@ use leeward_core::failure::{Failure, external, refused};
 use leeward_core::suggestion::{Flag, Hint, SuggestedCommand};
 
 /// The number of attempts for a fetch that collides with another process.
-const FETCH_ATTEMPTS: u32 = 5;
+const FETCH_BACKOFF: ExponentialBuilder = ExponentialBuilder::new().with_min_delay(Duration::from_millis(50)).with_max_times(4).with_jitter();
 
 /// The start of every fetch command. An empty `--refmap` stops the configured refspecs from
 /// updating other references.
@@ -287,7 +288,7 @@ impl Remote<'_> {
         base: Option<&str>,
     ) -> anyhow::Result<Result<FetchedBranch, RemoteError>> {
         let mut result = RemoteError::catch(self.fetch_branch_once(branch, base))?;
-        for attempt in 1..FETCH_ATTEMPTS {
+        for delay in FETCH_BACKOFF.build() {
             // Retry if another process locked or moved a tracking reference, or deleted the branch
             // after it was listed. These errors have no kind of their own and count as
             // `InterruptedOrUnknown`.
@@ -298,8 +299,7 @@ impl Remote<'_> {
             else {
                 break;
             };
-            // Wait only a quarter as long as between two pushes.
-            sleep(retry_delay(attempt) / 4);
+            sleep(delay);
             result = RemoteError::catch(self.fetch_branch_once(branch, base))?;
         }
 

@@ -11,7 +11,6 @@
 //! Start reading at [`Repository::open`], [`Repository::prepare`], [`Repository::commit`] and
 //! [`Remote::publish`].
 
-mod backoff;
 mod base_branch;
 mod blob_cache;
 mod branch;

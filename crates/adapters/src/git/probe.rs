@@ -6,7 +6,7 @@ use std::thread::sleep;
 use anyhow::ensure;
 use jiff::Timestamp;
 
-use super::backoff::retry_delay;
+use super::publish::push_attempts;
 use super::branch_name::{PROBE_BRANCH, incident_from_branch};
 use super::identity::configured_identity;
 use super::push::{Attempt, join_messages};
@@ -44,8 +44,8 @@ impl Remote<'_> {
 
         // Retry after a lost race. The jobs of all sites start at the same time, and they all push
         // to this branch.
-        for attempt in 0..PUSH_ATTEMPTS {
-            sleep(retry_delay(attempt));
+        for (_, pause) in push_attempts(PUSH_ATTEMPTS) {
+            sleep(pause);
             let tip = self.fetch_branch(PROBE_BRANCH, None)??.tip;
             let parent = tip.unwrap_or(base_id);
             let tree = repository.read_commit(parent)?.tree_id();

@@ -7,8 +7,9 @@
 
 use std::collections::BTreeMap;
 use std::thread::sleep;
+use std::time::Duration;
 
-use super::backoff::retry_delay;
+use backon::{BackoffBuilder as _, ExponentialBuilder};
 use super::branch::BranchContention;
 use super::branch_name::is_proposal_branch;
 use super::commit_info::Commit;
@@ -20,6 +21,15 @@ use leeward_core::suggestion::{Flag, Hint, SuggestedCommand};
 
 /// The default number of attempts for a push that loses a race.
 pub const PUSH_ATTEMPTS: u32 = 5;
+
+/// The pauses after lost races. Jitter keeps competing processes from colliding again.
+const PUSH_BACKOFF: ExponentialBuilder = ExponentialBuilder::new().with_min_delay(Duration::from_millis(200)).with_max_delay(Duration::from_secs(10)).without_max_times().with_jitter();
+
+/// Returns the number of each attempt to push, with the pause before it.
+pub(super) fn push_attempts(count: u32) -> impl Iterator<Item = (u32, Duration)> {
+    let pauses = std::iter::once(Duration::ZERO).chain(PUSH_BACKOFF.build());
+    (0..count).zip(pauses)
+}
 
 #[derive(Debug, Clone, Copy)]
 pub struct PushDestination<'a> {
@@ -77,11 +87,11 @@ impl Remote<'_> {
         let mut first_inputs: Option<BTreeMap<String, String>> = None;
         let mut last_attempt = None;
         let max_attempts = destination.max_attempts.max(1);
-        for attempt in 0..max_attempts {
+        for (attempt, pause) in push_attempts(max_attempts) {
             // The span lasts until the end of this attempt.
             let _retry_span =
                 (attempt > 0).then(|| tracing::info_span!("wait before the next push"));
-            sleep(retry_delay(attempt));
+            sleep(pause);
 
             // `fetched` is an `Err` if the remote is unreachable. That is handled further down,
             // after the commit has been created locally.

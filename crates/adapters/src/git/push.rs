@@ -6,16 +6,19 @@
 
 use std::path::PathBuf;
 use std::thread::sleep;
+use std::time::Duration;
 
 use git2::Oid;
 
-use super::backoff::retry_delay;
 use super::commit_info::Commit;
 use super::porcelain::{RefStatus, parse_ref_status};
 use super::rejection::{PushRejection, is_race};
 use super::remote::{Remote, RemoteError, RemoteErrorKind};
 use leeward_core::failure::{Failure, external};
 use leeward_core::suggestion::SuggestedCommand;
+
+/// The time that a server gets to finish a push for which it has reported no status.
+const UNCONFIRMED_PUSH_DELAY: Duration = Duration::from_millis(250);
 
 /// The result of a push. `messages` holds the redacted output of Git and the server.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -136,8 +139,7 @@ impl Remote<'_> {
             return Ok(PushOutcome::from_error(error));
         }
 
-        // Give the server a moment to finish a push that it may have received.
-        sleep(retry_delay(1));
+        sleep(UNCONFIRMED_PUSH_DELAY);
         Ok(match RemoteError::catch(self.tip(branch))? {
             Ok(tip) if tip == commit => PushOutcome::Pushed,
             Ok(tip) if tip == expected => PushOutcome::from_error(error),

@@ -7,13 +7,12 @@ use std::thread::sleep;
 use anyhow::Context as _;
 use git2::{BranchType, Oid};
 
-use super::backoff::retry_delay;
 use super::branch_name::incident_from_branch;
 use super::commit_info::Commit;
 use super::error::git_error;
 use super::hints;
 use super::open::Repository;
-use super::publish::PUSH_ATTEMPTS;
+use super::publish::{PUSH_ATTEMPTS, push_attempts};
 use super::push::{Attempt, PushOutcome, join_messages};
 use super::remote::Remote;
 use super::trailers::is_unmodified_leeward_commit;
@@ -164,8 +163,8 @@ impl Repository {
 impl Remote<'_> {
     /// Checks and deletes the remote branch, and starts again if it moves in between.
     fn delete_branch(&self, branch: &str, base: &str) -> anyhow::Result<RemoteDeletion> {
-        for attempt in 0..PUSH_ATTEMPTS {
-            sleep(retry_delay(attempt));
+        for (attempt, pause) in push_attempts(PUSH_ATTEMPTS) {
+            sleep(pause);
             let tip = match self.fetch_branch(branch, Some(self.short_branch_name(base)))? {
                 Ok(fetched) => fetched.tip,
                 Err(error) => {

@@ -21,15 +21,14 @@ use super::response::{self, ApiResponse, RawResponse};
 use super::send_error::{self, SendError};
 use leeward_core::model::live::{ErrorReason, RequestError};
 use leeward_core::model::port_forward::Backend;
-use crate::net::backoff::Backoff;
+use backon::{BackoffBuilder as _, ExponentialBuilder};
 use leeward_core::redact::redact_quoted;
 use leeward_core::suggestion::{Flag, Hint};
 
 pub(super) const MAX_IN_FLIGHT: usize = 32;
-const MAX_RETRIES: u32 = 4;
 /// Throttling, and a gateway or server that is unavailable for the moment.
 const RETRIED_STATUSES: [u16; 4] = [429, 502, 503, 504];
-const BACKOFF: Backoff = Backoff::doubling(Duration::from_millis(100));
+const BACKOFF: ExponentialBuilder = ExponentialBuilder::new().with_min_delay(Duration::from_millis(100)).with_max_times(4);
 const MAX_RESPONSE_BYTES: usize = 64 * 1024 * 1024;
 /// Caps the configured time limit, so that adding it to an `Instant` cannot overflow.
 const MAX_TIME_LIMIT: Duration = Duration::from_hours(24);
@@ -168,7 +167,7 @@ impl Transport {
         let request_deadline = now
             .checked_add(self.request_timeout)
             .map_or(self.deadline, |end| end.min(self.deadline));
-        let mut retries = 0;
+        let mut backoff = BACKOFF.build();
         loop {
             self.request_count.fetch_add(1, Ordering::Relaxed);
             let attempt = timeout_at(
@@ -186,14 +185,12 @@ impl Transport {
                     .checked_add(delay)
                     .is_some_and(|end| end < request_deadline)
             };
-            let delay = match retry_delay(&outcome, retries) {
+            let delay = match retry_delay(&outcome, backoff.next()) {
                 Some(delay) if request.allows_retry && ends_in_time(delay) => delay,
                 _ => return outcome.map_err(|failure| failure.error),
             };
             let _timer = tracing::info_span!("wait before the API server is asked again");
             sleep(delay).await;
-
-            retries += 1;
         }
     }
 
@@ -380,10 +377,9 @@ fn too_large_error() -> SendError {
 }
 
 /// Returns the delay before the next attempt, or `None` if the outcome is final.
-fn retry_delay(outcome: &Result<RawResponse, SendError>, retries: u32) -> Option<Duration> {
-    let backoff = BACKOFF.delay(retries);
+fn retry_delay(outcome: &Result<RawResponse, SendError>, backoff: Option<Duration>) -> Option<Duration> {
+    let backoff = backoff?;
     match outcome {
-        _ if retries == MAX_RETRIES => None,
         Ok(response) if RETRIED_STATUSES.contains(&response.code) => {
             Some(backoff.max(response.retry_after.unwrap_or_default()))
         }

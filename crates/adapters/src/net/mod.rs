@@ -1,10 +1,8 @@
 //! HTTP requests that belong to no single adapter.
 //!
 //! - `http_client` configures the client that the forge and S3 adapters use too.
-//! - `backoff` computes the pause before a retry.
 //! - `small_request` sends one request, for `download` and `pushgateway`.
 
-pub mod backoff;
 pub mod download;
 pub mod http_client;
 pub mod pushgateway;

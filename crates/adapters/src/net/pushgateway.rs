@@ -8,13 +8,12 @@ use reqwest::header::CONTENT_TYPE;
 use reqwest::{Method, Url};
 
 use leeward_core::failure::{Failure, external, usage};
-use crate::net::backoff::Backoff;
+use backon::{BackoffBuilder as _, ExponentialBuilder};
 use crate::net::small_request;
 
 const MAX_URL_BYTES: usize = 4096;
 const TIMEOUT: Duration = Duration::from_secs(5);
-const RETRIES: u32 = 2;
-const BACKOFF: Backoff = Backoff::doubling(Duration::from_millis(500));
+const BACKOFF: ExponentialBuilder = ExponentialBuilder::new().with_min_delay(Duration::from_millis(500)).with_max_times(2);
 
 /// The metrics of one run, in the text format.
 pub enum Metrics {
@@ -71,14 +70,14 @@ impl Group {
         let _timer = tracing::info_span!("pushgateway", %server);
 
         let mut result = self.send(metrics);
-        for retry in 0..RETRIES {
+        for delay in BACKOFF.build() {
             if result
                 .as_ref()
                 .is_ok_and(|status| !status.is_server_error())
             {
                 break;
             }
-            std::thread::sleep(BACKOFF.delay(retry));
+            std::thread::sleep(delay);
             result = self.send(metrics);
         }
 

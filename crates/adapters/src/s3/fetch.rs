@@ -20,21 +20,18 @@ use super::request::S3Request;
 use super::response::S3Response;
 use super::send::{MAX_BODY_BYTES, without_query};
 use leeward_core::model::live::{ErrorReason, RequestError};
-use crate::net::backoff::{Backoff, jitter};
+use backon::{BackoffBuilder as _, ExponentialBuilder};
 use crate::net::http_client::is_certificate_error;
 use leeward_core::redact::{Resolved, redact_quoted};
 
-const MAX_RETRIES: u32 = 2;
+const MAX_RETRIES: usize = 2;
 /// The further retries of a throttled request, for as long as other requests succeed.
-const MAX_THROTTLED_RETRIES: u32 = 20;
+const MAX_THROTTLED_RETRIES: usize = 20;
 /// The further retries while no other request succeeds, if an earlier one has succeeded.
-const MIN_THROTTLED_RETRIES: u32 = 2;
+const MIN_THROTTLED_RETRIES: usize = 2;
 /// A longer `Retry-After` is ignored. MinIO asks for a minute or more when it is down.
 const MAX_RETRY_AFTER: Duration = Duration::from_secs(10);
-const BACKOFF: Backoff = Backoff {
-    initial: Duration::from_millis(100),
-    factor: 10,
-};
+const BACKOFF: ExponentialBuilder = ExponentialBuilder::new().with_min_delay(Duration::from_millis(100)).with_factor(10.0).without_max_times();
 /// A failure that took longer may be the timeout of a load balancer in front of a dead server.
 const SLOW_FAILURE: Duration = Duration::from_secs(2);
 
@@ -137,7 +134,7 @@ impl Bucket {
     }
 
     /// Returns how often a request is retried whose last attempt failed after `duration`.
-    fn retry_limit(&self, kind: &FailureKind, duration: Duration) -> u32 {
+    fn retry_limit(&self, kind: &FailureKind, duration: Duration) -> usize {
         let has_succeeded = self.successes.load(Ordering::Relaxed) > 0;
         let is_fast = duration < SLOW_FAILURE;
         match kind {
@@ -273,15 +270,20 @@ impl Attempt<'_> {
 
 impl FailureKind {
     /// Returns the time until the next attempt, after `retries` earlier ones.
-    fn pause(&self, retries: u32) -> Duration {
-        let delay = BACKOFF.delay(retries);
-        match self {
-            // Concurrent requests that return together would be throttled again. The jitter only
-            // lengthens the pause, so that the retries outlast a limit per second.
-            Self::Throttled { retry_after } => retry_after.unwrap_or(delay) + jitter(delay / 2),
-            _ => delay,
-        }
+    fn pause(&self, retries: usize) -> Duration {
+        let delay = |backoff: ExponentialBuilder| {
+            backoff.build().nth(retries).expect("the backoff has no end")
+        };
+        let Self::Throttled { retry_after } = self else {
+            return delay(BACKOFF);
+        };
+
+        // Concurrent requests that return together would be throttled again. The jitter only
+        // lengthens the pause, so that the retries outlast a limit per second.
+        let jitter = delay(BACKOFF.with_jitter()).saturating_sub(delay(BACKOFF));
+        retry_after.unwrap_or_else(|| delay(BACKOFF)) + jitter / 2
     }
+
 }
 
 fn parse_retry_after(response: &Response) -> Option<Duration> {

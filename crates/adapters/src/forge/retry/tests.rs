@@ -112,7 +112,7 @@ fn distinguishes_rate_limits_from_missing_permissions() {
 
 #[test]
 fn waits_about_a_minute_for_an_unknown_branch() {
-    let total: Duration = (0..).map_while(unknown_branch_delay).sum();
+    let total: Duration = UNKNOWN_BRANCH_BACKOFF.build().sum();
 
     assert!((60..70).contains(&total.as_secs()), "{total:?}");
 }
