@@ -3,7 +3,8 @@
 
 use std::collections::BTreeMap;
 
-use regex::Regex;
+use ignore::Match;
+use ignore::gitignore::{Gitignore, GitignoreBuilder};
 
 use super::scan::TreeScan;
 use super::{Owner, documents};
@@ -112,34 +113,10 @@ impl SourceIgnore {
 }
 
 /// Patterns in the format of `.gitignore`.
-pub(super) struct Patterns(Vec<Pattern>);
-
-impl Patterns {
-    fn parse(text: &str) -> Self {
-        let lines = text
-            .lines()
-            .map(str::trim_end)
-            .filter(|line| !line.is_empty() && !line.starts_with('#'));
-        Self(lines.filter_map(Pattern::parse).collect())
-    }
-
-    fn excludes(&self, file: &str) -> bool {
-        self.last_match(file) == Some(PatternEffect::Exclude)
-    }
-
-    /// Returns the effect of the last pattern that matches a file.
-    fn last_match(&self, file: &str) -> Option<PatternEffect> {
-        self.0
-            .iter()
-            .rfind(|pattern| pattern.regex.is_match(file))
-            .map(|pattern| pattern.effect)
-    }
-}
-
-struct Pattern {
-    regex: Regex,
-    effect: PatternEffect,
-}
+///
+/// In Git, a pattern for a file overrides any pattern for its folders. In Flux, the last pattern
+/// wins, whichever it matches. So each pattern has a matcher of its own.
+pub(super) struct Patterns(Vec<Gitignore>);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum PatternEffect {
@@ -148,49 +125,39 @@ enum PatternEffect {
     Include,
 }
 
-impl Pattern {
-    /// Returns `None` for a malformed pattern, which matches nothing.
-    fn parse(line: &str) -> Option<Self> {
-        let glob = line.strip_prefix('!').unwrap_or(line).trim_end_matches('/');
-        // A pattern with a slash is anchored at the top. Any other matches at any depth.
-        let mut regex = String::from(if glob.contains('/') { "^" } else { "(^|/)" });
+impl Patterns {
+    fn parse(text: &str) -> Self {
+        Self(text.lines().filter_map(compile_pattern).collect())
+    }
 
-        let mut rest = glob.trim_start_matches('/');
-        while let Some(first) = rest.chars().next() {
-            let mut length = first.len_utf8();
-            match first {
-                '*' if rest.starts_with("**/") => {
-                    length = "**/".len();
-                    regex.push_str("(.*/)?");
-                }
-                '*' => regex.push_str("[^/]*"),
-                '?' => regex.push_str("[^/]"),
-                '[' => {
-                    // Flux matches with Go's `filepath.Match`, where only `^` negates, not `!`.
-                    length = rest.find(']')? + 1;
-                    regex.push_str(&rest[..length]);
-                }
-                '\\' => {
-                    length += rest[1..].chars().next()?.len_utf8();
-                    regex.push_str(&regex::escape(&rest[1..length]));
-                }
-                _ => regex.push_str(&regex::escape(&rest[..length])),
+    fn excludes(&self, file: &str) -> bool {
+        self.last_match(file) == Some(PatternEffect::Exclude)
+    }
+
+    /// Returns the effect of the last pattern that matches a file.
+    fn last_match(&self, file: &str) -> Option<PatternEffect> {
+        self.0.iter().rev().find_map(|pattern| {
+            match pattern.matched_path_or_any_parents(file, false) {
+                Match::None => None,
+                Match::Ignore(_) => Some(PatternEffect::Exclude),
+                Match::Whitelist(_) => Some(PatternEffect::Include),
             }
-
-            rest = &rest[length..];
-        }
-
-        // A trailing slash matches only folders, so more of the file's path must follow.
-        regex.push_str(if line.ends_with('/') { "/" } else { "(/|$)" });
-        Some(Self {
-            regex: Regex::new(&regex).ok()?,
-            effect: if line.starts_with('!') {
-                PatternEffect::Include
-            } else {
-                PatternEffect::Exclude
-            },
         })
     }
+}
+
+/// Returns `None` for a malformed pattern, which matches nothing.
+fn compile_pattern(line: &str) -> Option<Gitignore> {
+    // Flux matches with Go's `filepath.Match`, in which braces are ordinary characters, and so is
+    // `!` at the start of a class. No path contains the NUL that moves it from there.
+    let line = line
+        .replace('{', r"\{")
+        .replace('}', r"\}")
+        .replace("[!", "[\0!");
+
+    let mut builder = GitignoreBuilder::new(".");
+    builder.allow_unclosed_class(false);
+    builder.add_line(None, &line).ok()?.build().ok()
 }
 
 #[cfg(test)]
@@ -205,6 +172,12 @@ mod tests {
             ("/db", None),
             ("cr.yaml/", None),
             ("apps/*.yaml", None),
+            ("[!x]r.yaml", None),
+            ("{cr,db}.yaml", None),
+            ("[cr.yaml", None),
+            ("[!c]r.yaml", Some(Exclude)),
+            ("[^x]r.yaml", Some(Exclude)),
+            ("!*.yaml\ndb/", Some(Exclude)),
             ("db/", Some(Exclude)),
             ("**/[a-c]?\\.yaml", Some(Exclude)),
             ("apps/**", Some(Exclude)),

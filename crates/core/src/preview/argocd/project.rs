@@ -12,7 +12,7 @@ use crate::model::json_fields::{items, string_list};
 use crate::model::live::LiveData;
 use crate::preview::controller::RootController;
 use crate::preview::controller::owner::{find_live_object, read_error_finding};
-use crate::preview::controller::selector::{SelectorMatch, glob_to_regex, match_regex};
+use crate::preview::controller::selector::{SelectorMatch, match_glob};
 
 /// Returns warnings about the project's restrictions, or a finding that the project was not read.
 pub(crate) fn findings(controller: &RootController, live: &LiveData) -> Vec<Finding> {
@@ -100,7 +100,7 @@ fn window_applies(window: &Value, settings: &ArgoSettings) -> bool {
 
 /// Matches a glob. A glob with unsupported syntax counts as a match.
 fn may_match_glob(text: &str, pattern: &str) -> bool {
-    glob_to_regex(pattern).is_none_or(|pattern| match_regex(&pattern, text) != SelectorMatch::No)
+    match_glob(pattern, text) != SelectorMatch::No
 }
 
 fn describe_window(window: &Value) -> String {

@@ -2,6 +2,7 @@
 //!
 //! A selector that leeward cannot evaluate yields `Unsure`, never `No`.
 
+use globset::Glob;
 use serde_json::Value;
 
 use crate::model::object::{Object, ObjectId};
@@ -44,8 +45,16 @@ impl IdField {
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct FieldPattern {
     field: IdField,
-    /// A regular expression for the whole value, or `*`.
-    pattern: String,
+    pattern: Pattern,
+}
+
+/// A pattern for a whole value.
+#[derive(Debug, Clone, PartialEq)]
+enum Pattern {
+    Exact(String),
+    Glob(String),
+    /// A regular expression, or `*`.
+    Regex(String),
 }
 
 /// Whether a selector matches an object.
@@ -73,7 +82,7 @@ impl TargetSelector {
                 (_, Some("")) => {}
                 (Some(field), Some(pattern)) => patterns.push(FieldPattern {
                     field,
-                    pattern: pattern.to_owned(),
+                    pattern: Pattern::Regex(pattern.to_owned()),
                 }),
                 // Label and annotation selectors depend on the results of other patches.
                 _ => return Self::Unsure,
@@ -91,9 +100,7 @@ impl TargetSelector {
         let text = |name: &str| entry.get(name).and_then(Value::as_str).unwrap_or_default();
         let mut patterns = Vec::new();
         for (key, field) in [("group", IdField::Group), ("kind", IdField::Kind)] {
-            let Some(pattern) = glob_to_regex(text(key)) else {
-                return Self::Unsure;
-            };
+            let pattern = Pattern::Glob(text(key).to_owned());
             patterns.push(FieldPattern { field, pattern });
         }
 
@@ -101,7 +108,7 @@ impl TargetSelector {
             if !text(key).is_empty() {
                 patterns.push(FieldPattern {
                     field,
-                    pattern: regex::escape(text(key)),
+                    pattern: Pattern::Exact(text(key).to_owned()),
                 });
             }
         }
@@ -152,7 +159,7 @@ impl TargetSelector {
                 .into_iter()
                 .map(|(field, text)| FieldPattern {
                     field,
-                    pattern: regex::escape(&text),
+                    pattern: Pattern::Exact(text),
                 })
                 .collect(),
         )
@@ -179,12 +186,18 @@ impl TargetSelector {
     }
 }
 
-/// Converts a glob to a regular expression. Returns `None` if it uses more than `*` and `?`.
-pub(crate) fn glob_to_regex(glob: &str) -> Option<String> {
-    if glob.contains(['[', '{', '\\', '!']) {
-        return None;
+/// Matches the whole of `text` against a glob of Argo CD, whose wildcards also match `/`.
+pub(crate) fn match_glob(pattern: &str, text: &str) -> SelectorMatch {
+    // Argo CD's library agrees with globset only on `*` and `?`.
+    if pattern.contains(['[', '{', '\\', '!']) {
+        return SelectorMatch::Unsure;
     }
-    Some(regex::escape(glob).replace(r"\*", ".*").replace(r"\?", "."))
+
+    match Glob::new(&pattern.replace("**", "*")) {
+        Ok(glob) if glob.compile_matcher().is_match(text) => SelectorMatch::Yes,
+        Ok(_) => SelectorMatch::No,
+        Err(_) => SelectorMatch::Unsure,
+    }
 }
 
 fn match_field(FieldPattern { field, pattern }: &FieldPattern, id: &ObjectId) -> SelectorMatch {
@@ -196,10 +209,12 @@ fn match_field(FieldPattern { field, pattern }: &FieldPattern, id: &ObjectId) ->
         IdField::Name => id.name.as_str(),
     };
 
-    if pattern == "*" {
-        SelectorMatch::Yes
-    } else {
-        match_regex(pattern, value)
+    match pattern {
+        Pattern::Exact(text) if text == value => SelectorMatch::Yes,
+        Pattern::Exact(_) => SelectorMatch::No,
+        Pattern::Glob(glob) => match_glob(glob, value),
+        Pattern::Regex(regex) if regex == "*" => SelectorMatch::Yes,
+        Pattern::Regex(regex) => match_regex(regex, value),
     }
 }
 
