@@ -14,6 +14,7 @@ use super::phrases::{abbreviate_list, group_by_ordered_key};
 use super::{Style, StyledText};
 use crate::redact;
 use crate::suggestion::Hint;
+use textwrap::WordSplitter;
 
 /// The column at which prose is wrapped.
 pub(super) const WIDTH: usize = 100;
@@ -251,15 +252,12 @@ pub(super) fn wrapped(text: &str, width: usize) -> Vec<String> {
     let content = text.trim_start_matches(' ');
     let indent = &text[..text.len() - content.len()];
 
-    let mut lines: Vec<String> = Vec::new();
-    for word in content.split(' ') {
-        match lines.last_mut() {
-            Some(line) if line.chars().count() + 1 + word.chars().count() <= width => {
-                line.extend([" ", word]);
-            }
-            _ => lines.push(format!("{indent}{word}")),
-        }
-    }
-
-    lines
+    // A path or a flag stays whole, so that it can be copied.
+    let options = textwrap::Options::new(width)
+        .initial_indent(indent)
+        .subsequent_indent(indent)
+        .break_words(false)
+        .word_splitter(WordSplitter::NoHyphenation);
+    let lines = textwrap::wrap(content, options);
+    lines.into_iter().map(String::from).collect()
 }
