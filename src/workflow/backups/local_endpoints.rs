@@ -13,6 +13,7 @@ use leeward_core::model::backup::{BackupSpec, Storage};
 use leeward_core::model::location::{Endpoint, canonical_endpoint};
 use leeward_core::render::copy::{CopyScript, RcloneRemote};
 use leeward_core::suggestion::{Flag, Hint, placeholder};
+use leeward_core::model::raw_url::RawUrl;
 
 /// The local address for each server, which is `host:port` as pods see it.
 pub(super) struct LocalEndpoints(BTreeMap<String, Endpoint>);
@@ -131,10 +132,7 @@ fn server_of(remote: &RcloneRemote) -> String {
 /// Replaces scheme, host and port of `endpointUrl`. Its path can name the bucket, so it stays.
 fn replace_server(s3: &mut Value, local: &Endpoint) {
     let url = s3["endpointUrl"].as_str().unwrap_or_default();
-    let without_scheme = url.split_once("://").map_or(url, |(_, rest)| rest);
-    let path = without_scheme
-        .find('/')
-        .map_or("", |start| &without_scheme[start..]);
+    let path = RawUrl::new(url).path();
     let url = format!("{}{path}", local.url());
     if let Some(fields) = s3.as_object_mut() {
         fields.insert("endpointUrl".to_owned(), url.into());

@@ -15,6 +15,7 @@ use leeward_adapters::s3::{S3Credentials, TlsTrust};
 use crate::state::deployment::ClusterSet;
 use crate::state::files;
 use leeward_core::suggestion::{Flag, Hint, placeholder};
+use leeward_core::model::raw_url::RawUrl;
 
 /// Holds `SCHEME://USER:PASSWORD@HOST[:PORT]` for each server, separated by whitespace. So does each
 /// variable that adds `_` and a suffix to this name, because GitLab cannot mask whitespace.
@@ -139,7 +140,9 @@ fn find_in_list(
 }
 
 fn parse_entry(variable: &str, entry: &str) -> Option<(Endpoint, S3Credentials)> {
-    let (scheme, rest) = entry.split_once("://")?;
+    let url = RawUrl::new(entry);
+    let scheme = url.scheme()?;
+    let rest = url.without_scheme();
     // Two entries without whitespace between them would send the first user to the second host.
     if rest.contains("://") {
         return None;

@@ -130,12 +130,8 @@ impl Project {
     }
 
     /// Returns host and port of the API.
-    pub fn host(&self) -> &str {
-        let rest = self
-            .api_url
-            .split_once("://")
-            .map_or(self.api_url.as_str(), |(_, rest)| rest);
-        rest.split('/').next().unwrap_or(rest)
+    pub fn host(&self) -> String {
+        Url::parse(&self.api_url).map_or_default(|url| url.authority().to_owned())
     }
 
     /// Returns the host of the web interface.

@@ -94,7 +94,7 @@ impl HttpClient {
                 runtime.map_err(|error| external(format!("no runtime for the forge: {error}")))?,
             ),
             client: build_client(&api, default_headers(project, token)?, request_timeout)?,
-            host: project.host().to_owned(),
+            host: project.host(),
             api_url: api,
             redactor: Redactor::new([token.secret.expose_secret()]),
             time_left: Cell::new(request_timeout.saturating_mul(TOTAL_TIMEOUT_FACTOR)),

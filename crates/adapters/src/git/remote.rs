@@ -22,6 +22,7 @@ use leeward_core::model::url::without_user;
 use leeward_core::redact::{FORGE_TOKENS, Redactor};
 use leeward_core::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
 use crate::system::process::{ExitReason, ProcessOutput};
+use leeward_core::model::raw_url::RawUrl;
 
 /// A remote to fetch from and push to.
 pub struct Remote<'repo> {
@@ -407,11 +408,10 @@ pub(super) fn credentials<'a>(
     Ok(secrets)
 }
 
-/// Returns the `USER:PASSWORD` part of a URL.
+/// Returns the `USER:PASSWORD` part of a URL. An address in the style of `scp` has no password.
 fn user_info(url: &str) -> Option<&str> {
-    let (_, rest) = url.split_once("://")?;
-    let authority = rest.split('/').next()?;
-    authority.rsplit_once('@').map(|(user, _)| user)
+    let url = RawUrl::new(url);
+    url.scheme().and(url.user_info())
 }
 
 fn multiple_push_urls_error(name: &str, count: usize) -> Failure {

@@ -10,6 +10,7 @@ use leeward_core::model::percent::percent_decode;
 use leeward_core::model::target;
 use leeward_core::redact::{Resolved, redact_quoted};
 use leeward_core::suggestion::{Flag, Hint, placeholder};
+use leeward_core::model::raw_url::RawUrl;
 
 /// The region that the operator's backup scripts use if a storage sets none
 /// (docs/internals/operator.md 1).
@@ -80,17 +81,13 @@ impl S3Location {
     pub fn parse(url: &str, region: &str, trust: TlsTrust) -> Result<Self, Failure> {
         let hint = &Hint::flag(Flag::PROBE, placeholder("https://HOST:PORT/BUCKET"));
         refuse_query(url).map_err(|failure| failure.hint(hint))?;
-        let (scheme, rest) = url.split_once("://").unwrap_or_default();
-        let (authority, path) = rest.split_once('/').unwrap_or((rest, ""));
+        let parts = RawUrl::new(url);
+        let path = parts.path().strip_prefix('/').unwrap_or_default();
         let (bucket, prefix) = path.split_once('/').unwrap_or((path, ""));
         let invalid_endpoint =
             |error: EndpointError| refused(format!("the place to probe {error}")).hint(hint);
-        if scheme.is_empty() {
-            return Err(invalid_endpoint(EndpointError::NoScheme));
-        }
-
         let endpoint =
-            Endpoint::parse(&format!("{scheme}://{authority}")).map_err(invalid_endpoint)?;
+            Endpoint::parse(parts.without_path()).map_err(invalid_endpoint)?;
         let bucket = target::parse_bucket(bucket).map_err(|failure| failure.hint(hint))?;
         let prefix = prefix.trim_matches('/').to_owned();
         Ok(Self {
@@ -121,9 +118,9 @@ impl S3Location {
             refused(format!("`{}` {reason}", url.escape_debug())).hint(hint)
         };
         let region = region.map(target::parse_region).transpose()?;
-        let (scheme, rest) = url
-            .split_once("://")
-            .ok_or_else(|| invalid("is not a URL"))?;
+        let parts = RawUrl::new(url);
+        let scheme = parts.scheme().ok_or_else(|| invalid("is not a URL"))?;
+        let rest = parts.without_scheme();
 
         let (server, path, style) = if scheme == "s3" {
             // Require a region instead of assuming Amazon S3. The URL may be the `destination` of a

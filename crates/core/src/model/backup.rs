@@ -11,11 +11,12 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::location::{canonical_endpoint, canonical_endpoint_in_region};
-use super::placeholder::{find_delimiter, has_placeholder, split_first_folder};
+use super::placeholder::{has_placeholder, split_first_folder};
 use super::storage_annotation::EXPIRY_ANNOTATION;
 use super::substitution::{has_ciphertext, has_variable_or_placeholder};
 use crate::failure::{Failure, refused};
 use crate::model::json_fields::non_empty;
+use super::raw_url::RawUrl;
 
 /// How long a binlog collector may take to start.
 pub(crate) const COLLECTOR_GRACE_PERIOD: SignedDuration = SignedDuration::from_mins(5);
@@ -252,12 +253,10 @@ impl Storage {
             _ => return (url, bucket),
         };
 
-        let host_start = url.find("://").map_or(0, |index| index + "://".len());
-        let path_start = find_delimiter(&url[host_start..], &['/'])
-            .map_or(url.len(), |index| host_start + index);
-        let path = url[path_start..].trim_matches('/');
+        let url = RawUrl::new(url);
+        let path = url.path().trim_matches('/');
         (
-            Some(&url[..path_start]),
+            Some(url.without_path()),
             if path.is_empty() { bucket } else { Some(path) },
         )
     }

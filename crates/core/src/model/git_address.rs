@@ -4,6 +4,7 @@
 //! The part before an `@` is always dropped, because it can be a token.
 
 use super::percent::percent_decode;
+use super::raw_url::RawUrl;
 
 /// The address of a git repository, without user and password.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -25,7 +26,8 @@ impl GitAddress {
         if url.chars().any(|c| c.is_control() || c.is_whitespace()) {
             return None;
         }
-        let Some((scheme, rest)) = url.split_once("://") else {
+        let parts = RawUrl::new(url);
+        let Some(scheme) = parts.scheme() else {
             return Self::parse_scp_style(url);
         };
 
@@ -36,7 +38,7 @@ impl GitAddress {
             "ssh" | "git+ssh" | "ssh+git" | "git" => None,
             _ => return None,
         };
-        let (authority, path) = split_authority(rest)?;
+        let (authority, path) = split_authority(parts.without_scheme())?;
         let (host, port) = split_port(authority)?;
         let web_port = if web_scheme.is_some() { port } else { None };
 

@@ -9,6 +9,7 @@ use super::location_variable::lowercase_literals;
 use super::placeholder::{find_delimiter, has_placeholder};
 use super::port_forward::{ServicePort, SiteAccess};
 use super::service;
+use super::raw_url::RawUrl;
 
 /// A validated S3 endpoint URL: scheme, host and optional port.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -43,7 +44,9 @@ pub enum EndpointError {
 impl Endpoint {
     /// Parses `https://host[:port]` and drops one trailing slash.
     pub fn parse(text: &str) -> Result<Self, EndpointError> {
-        let (scheme, rest) = text.split_once("://").ok_or(EndpointError::NoScheme)?;
+        let url = RawUrl::new(text);
+        let scheme = url.scheme().ok_or(EndpointError::NoScheme)?;
+        let rest = url.without_scheme();
         let rest = rest.strip_suffix('/').unwrap_or(rest);
         if rest.contains('@') {
             return Err(EndpointError::UserInfo);
@@ -156,9 +159,11 @@ pub fn canonical_endpoint(url: &str) -> String {
 /// Returns the canonical `host:port` of a URL. The client's `region` only matters for global AWS
 /// endpoints.
 pub fn canonical_endpoint_in_region(url: &str, region: Option<&str>) -> String {
-    let (scheme, rest) = url.split_once("://").unwrap_or(("http", url));
-    let without_path = find_delimiter(rest, &['/', '?', '#']).map_or(rest, |end| &rest[..end]);
-    let host_and_port = without_path.rsplit('@').next().unwrap_or_default();
+    let url = RawUrl::new(url);
+    let scheme = url.scheme().unwrap_or("http");
+    let authority = url.authority();
+    let query_start = find_delimiter(authority, &['?', '#']).unwrap_or(authority.len());
+    let host_and_port = authority[..query_start].rsplit('@').next().unwrap_or_default();
     let authority = normalize_authority(&scheme.to_ascii_lowercase(), host_and_port)
         .unwrap_or_else(|| lowercase_literals(host_and_port));
     canonical_aws_endpoint(&authority, region).unwrap_or(authority)
@@ -206,8 +211,8 @@ pub fn region_from_url(url: &str) -> Option<String> {
 
 /// Replaces the user and password of a URL by `***`.
 pub fn mask_user_info(url: &str) -> String {
-    match (url.split_once("://"), url.rsplit_once('@')) {
-        (Some((scheme, _)), Some((_, rest))) => format!("{scheme}://***@{rest}"),
+    match (RawUrl::new(url).scheme(), url.rsplit_once('@')) {
+        (Some(scheme), Some((_, rest))) => format!("{scheme}://***@{rest}"),
         (None, Some((_, rest))) => format!("***@{rest}"),
         _ => url.to_owned(),
     }

@@ -54,6 +54,7 @@ pub mod probe_result;
 pub(crate) mod progress;
 pub mod quantity;
 pub mod region;
+pub mod raw_url;
 pub mod remote_address;
 pub mod repair;
 pub mod revision;

@@ -10,6 +10,7 @@ use regex::Regex;
 use crate::model::path::RepoPath;
 use crate::model::percent::percent_decode;
 use crate::model::url::without_user;
+use super::raw_url::RawUrl;
 
 /// The advice for a remote that leeward does not fetch.
 pub const VENDOR_HINT: &str = "copy the remote into the repository with `kustomize localize`";
@@ -52,7 +53,7 @@ pub struct GitBase {
 impl RemoteAddress {
     /// Parses an entry of a field that accepts only files.
     pub(crate) fn parse_file(entry: &str) -> Option<Self> {
-        let scheme = entry.split_once("://")?.0.to_ascii_lowercase();
+        let scheme = RawUrl::new(entry).scheme()?.to_ascii_lowercase();
         let is_url = ["http", "https"].contains(&scheme.as_str()) && is_single_word(entry);
         is_url.then(|| Self {
             entry: entry.to_owned(),
@@ -99,8 +100,9 @@ impl RemoteAddress {
             Some(base) => &base.repository,
             None => &self.entry,
         };
-        let authority = match url.split_once("://") {
-            Some((_, rest)) => rest.split(['/', '?']).next(),
+        let parts = RawUrl::new(url);
+        let authority = match parts.scheme() {
+            Some(_) => parts.authority().split('?').next(),
             None => url.split([':', '/']).next(),
         };
         let authority = authority.unwrap_or_default();

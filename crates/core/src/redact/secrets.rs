@@ -13,6 +13,7 @@ use serde_json::Value;
 use super::names::{is_descriptive, is_sensitive_key, is_sensitive_variable, may_be_secret};
 use super::{MIN_SECRET_LENGTH, container_options, helm_values, line};
 use crate::model::incident::REVISION_ANNOTATION;
+use crate::model::raw_url::RawUrl;
 
 /// Environment variables that hold a forge token. Among child processes only git needs them, for
 /// credential helpers.
@@ -248,7 +249,7 @@ pub(super) fn field_secret(key: &str, value: &Value) -> Option<String> {
 
 /// Returns the `user:password` part of a URL, and the password alone.
 fn url_secrets(url: &str) -> Vec<String> {
-    let rest = url.split_once("://").map_or(url, |(_, rest)| rest);
+    let rest = RawUrl::new(url).without_scheme();
     let Some((userinfo, _)) = rest.rsplit_once('@') else {
         return Vec::new();
     };

@@ -6,6 +6,7 @@
 
 use crate::model::config::ForgeName;
 use crate::suggestion::{Hint, quoted};
+use crate::model::raw_url::RawUrl;
 
 /// The folder of references in which each program is named by its checksum.
 pub(super) const PROGRAM_REFS: &str = "refs/programs/leeward";
@@ -47,8 +48,9 @@ pub struct Registry {
 impl Registry {
     /// Returns the default registry of the forge at `web_url`. `project` is `OWNER/NAME`.
     pub fn for_project(forge: ForgeName, web_url: &str, project: &str) -> Self {
-        let (scheme, rest) = web_url.split_once("://").unwrap_or_default();
-        let authority = rest.split('/').next().unwrap_or_default();
+        let url = RawUrl::new(web_url);
+        let scheme = url.scheme().unwrap_or_default();
+        let authority = url.authority();
         let host = authority.split(':').next().unwrap_or_default();
         let owner = project.split('/').next().unwrap_or_default();
 

@@ -4,6 +4,7 @@ use serde::Deserialize;
 
 use super::{Series, Setup};
 use crate::model::backup::Storage;
+use crate::model::raw_url::RawUrl;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -91,10 +92,10 @@ fn has_folder_with_final_slash(storage: &Storage) -> bool {
 
 fn has_path_in_endpoint(storage: &Storage) -> bool {
     let url = storage.string_field("endpointUrl").unwrap_or_default();
-    let address = url.split_once("://").map_or(url, |(_, address)| address);
+    let path = RawUrl::new(url).path();
     storage.kind() == "s3"
         && !storage.has_unresolved_endpoint()
-        && address.trim_end_matches('/').contains('/')
+        && !path.trim_matches('/').is_empty()
 }
 
 /// Operator 1.16.0 names a scheduled Backup after the cluster and the storage, both cut to 16

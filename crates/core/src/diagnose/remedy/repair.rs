@@ -10,6 +10,7 @@ use crate::model::cause::{Cause, Remedy};
 use crate::model::setting::{Setting, SuggestedSetting};
 use crate::model::version::{Quirk, VersionRules};
 use crate::redact::{REDACTED, Resolved, redact_quoted};
+use crate::model::raw_url::RawUrl;
 
 /// The first minor `crVersion` whose binlog collector has a time limit
 /// (docs/internals/operator.md 13).
@@ -123,7 +124,9 @@ fn expected_region(storage: &FailingStorage<'_>, settings: &SettingsEvidence) ->
 fn url_with_other_scheme(suspect: &Suspect, storage: &FailingStorage<'_>) -> Option<String> {
     let url = storage.settings.as_ref()?.get(Setting::Endpoint)?;
     // Without a scheme, the operator and the collector use http (docs/internals/operator.md 12.24).
-    let (scheme, rest) = url.split_once("://").unwrap_or(("http", url));
+    let parts = RawUrl::new(url);
+    let scheme = parts.scheme().unwrap_or("http");
+    let rest = parts.without_scheme();
     let swapped = if scheme.eq_ignore_ascii_case("https") {
         format!("http://{rest}")
     } else {

@@ -11,6 +11,7 @@ use crate::model::backup::{BackupSpec, Storage};
 use crate::model::container_options::{
     Encryption, XBSTREAM, XTRABACKUP, referenced_variable, variables,
 };
+use crate::model::raw_url::RawUrl;
 
 const CONDITION: &str = "whether the Restore decrypts the backup";
 const INDIRECT_OPTIONS: &str =
@@ -166,8 +167,8 @@ pub(super) fn effective_options<'a>(
 /// Returns whether the backup at `destination` is directly in the folder of a storage.
 fn holds(storage: &Storage, destination: &str) -> bool {
     let (bucket, prefix) = storage.bucket_and_prefix();
-    destination
-        .split_once("://")
-        .and_then(|(_, path)| path.trim_end_matches('/').rsplit_once('/'))
+    let path = RawUrl::new(destination).without_scheme();
+    path.trim_end_matches('/')
+        .rsplit_once('/')
         .is_some_and(|(folder, _)| folder == format!("{bucket}/{prefix}").trim_end_matches('/'))
 }

@@ -1,10 +1,11 @@
 //! The forms that the address of a storage takes in messages: URLs, endpoints, hosts and paths.
 
-use super::{Spellings, authority_of, host_of};
+use super::{Spellings, host_of};
 use crate::model::backup::Storage;
 use crate::model::placeholder::split_folders;
 use crate::model::port_forward::ServicePort;
 use crate::redact::REDACTED;
+use crate::model::raw_url::RawUrl;
 
 impl Spellings {
     /// Adds the forms of a storage's address. `shown` is the storage with templates for its settings.
@@ -47,13 +48,13 @@ impl Spellings {
 
     fn add_secret_server(&mut self, endpoint: &str, url: &str, shown_url: &str) {
         let (host, shown_host) = (host_of(url), host_of(shown_url));
-        let shown_authority = authority_of(shown_url);
+        let shown_authority = RawUrl::new(shown_url).authority();
         self.add(
             Some(endpoint),
             url.trim_end_matches('/'),
             shown_url.trim_end_matches('/'),
         );
-        self.add(Some(endpoint), authority_of(url), shown_authority);
+        self.add(Some(endpoint), RawUrl::new(url).authority(), shown_authority);
         self.add_host(endpoint, host, shown_host);
         if host == shown_host {
             return;
@@ -61,7 +62,7 @@ impl Spellings {
 
         // The canonical endpoint shortens the name of a Service, and that of Amazon S3.
         self.add_host(endpoint, host_of(endpoint), shown_host);
-        if authority_of(url) != host {
+        if RawUrl::new(url).authority() != host {
             self.add(Some(endpoint), endpoint, shown_authority);
         }
         for label in service_labels(endpoint) {

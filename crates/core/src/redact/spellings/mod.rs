@@ -13,9 +13,9 @@ use std::collections::BTreeMap;
 use super::REDACTED;
 use crate::model::location::canonical_endpoint;
 use crate::model::location_template::segments;
-use crate::model::placeholder::split_first_folder;
 pub(super) use builder::SpellingsBuilder;
 use quoted::Finder;
+use crate::model::raw_url::RawUrl;
 
 #[derive(Default)]
 pub(super) struct Spellings {
@@ -58,7 +58,7 @@ impl Spellings {
 
     /// Adds the parts of a secret value, which quoted text can have separately or encoded.
     fn add_secret_words(&mut self, value: &str) {
-        let without_scheme = value.split_once("://").map_or(value, |(_, rest)| rest);
+        let without_scheme = RawUrl::new(value).without_scheme();
         // Do not treat a port number as secret, because other servers have the same port.
         let words = without_scheme
             .split(|c: char| c.is_whitespace() || matches!(c, '/' | ':' | '@'))
@@ -121,7 +121,7 @@ impl Spellings {
             is_bucket_or_service.then(|| format!("{label}.{domain}"))
         };
 
-        let (authority, host) = (authority_of(server), host_of(server));
+        let (authority, host) = (RawUrl::new(server).authority(), host_of(server));
         let replace = |part: &str, template: String| server.replacen(part, &template, 1);
         spell(server)
             .or_else(|| Some(replace(authority, spell(authority)?)))
@@ -170,30 +170,19 @@ impl Spellings {
 
 /// Splits an address before its path. The server of `s3://BUCKET` is `s3:/`, and a path has none.
 fn split_server(address: &str) -> (&str, &str) {
-    let host_start = match address.split_once("://") {
-        Some((scheme @ ("s3" | "azure"), _)) => return address.split_at(scheme.len() + ":/".len()),
-        Some((scheme, _)) => scheme.len() + "://".len(),
-        None => 0,
-    };
+    let url = RawUrl::new(address);
+    let host_and_port = url.authority().rsplit_once(':');
+    let has_port = host_and_port.is_some_and(|(_, port)| port.parse::<u16>().is_ok());
 
-    let authority = authority_of(address);
-    let has_port =
-        (authority.rsplit_once(':')).is_some_and(|(_, port)| port.parse::<u16>().is_ok());
-    if host_start == 0 && !has_port {
-        return ("", address);
+    match url.scheme() {
+        Some(scheme @ ("s3" | "azure")) => address.split_at(scheme.len() + ":/".len()),
+        None if !has_port => ("", address),
+        _ => (url.without_path(), url.path()),
     }
-    address.split_at(host_start + authority.len())
-}
-
-/// Returns `HOST[:PORT]` of a URL, an endpoint or a template.
-fn authority_of(url: &str) -> &str {
-    let rest = url.split_once("://").map_or(url, |(_, rest)| rest);
-    let (authority, _) = split_first_folder(rest);
-    authority
 }
 
 fn host_of(url: &str) -> &str {
-    let authority = authority_of(url);
+    let authority = RawUrl::new(url).authority();
     match authority.split_inclusive(']').next() {
         Some(ipv6_address) if authority.starts_with('[') => ipv6_address,
         _ => segments(authority).next().unwrap_or_default(),

@@ -9,6 +9,7 @@ use aho_corasick::AhoCorasick;
 
 use super::Spellings;
 use crate::redact::{MIN_SECRET_LENGTH, template};
+use crate::model::raw_url::RawUrl;
 
 /// A shorter value matches only a whole word, because it may be a part of an ordinary one.
 const MIN_DISTINCTIVE_LENGTH: usize = 8;
@@ -107,8 +108,8 @@ impl Spellings {
 /// variable, so that a diagnosis of the saved log still recognizes the URL.
 fn to_replacement(form: &str, template: &str) -> String {
     let shown = template::display(template);
-    match form.split_once("://") {
-        Some((scheme, _)) if !shown.contains("://") => format!("{scheme}://{shown}"),
+    match RawUrl::new(form).scheme() {
+        Some(scheme) if RawUrl::new(&shown).scheme().is_none() => format!("{scheme}://{shown}"),
         _ => shown,
     }
 }
