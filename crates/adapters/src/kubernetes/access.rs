@@ -356,11 +356,16 @@ fn normalize_token(config: &mut Config) -> anyhow::Result<()> {
 
 /// Builds the client. This runs the credential plugin, if there is one, within the time limit.
 fn build_client(
-    config: Config,
+    mut config: Config,
     plugin: Option<&str>,
     options: &KubeOptions,
     runtime: &Runtime,
 ) -> anyhow::Result<Client> {
+    // Without certificates, `kube` would read those of the system, even if it never uses TLS.
+    if config.cluster_url.scheme_str() == Some("http") && config.proxy_url.is_none() {
+        config.root_cert.get_or_insert_default();
+    }
+
     let _timer = plugin.map(|plugin| tracing::info_span!("credential plugin", %plugin));
     let (sender, receiver) = mpsc::channel();
     let handle = runtime.handle().clone();

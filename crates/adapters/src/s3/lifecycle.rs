@@ -14,6 +14,7 @@ use super::send::send_and_read;
 use super::xml::has_element;
 use leeward_core::integrity::{Expiration, ExpirationRule, LifecycleAction};
 use leeward_core::model::live::{ErrorReason, RequestError};
+use encoding_rs::UTF_8;
 
 /// Enough for the 1,000 rules that a bucket may have.
 const MAX_CONFIGURATION_BYTES: usize = 4 << 20;
@@ -105,7 +106,7 @@ impl Bucket {
         };
 
         match (response.status, response.code.as_deref()) {
-            (200, _) => parse_rules(&String::from_utf8_lossy(&body)).ok_or_else(|| {
+            (200, _) => parse_rules(&UTF_8.decode(&body).0).ok_or_else(|| {
                 RequestError::new(
                     ErrorReason::CannotTell,
                     "the response is no lifecycle configuration",

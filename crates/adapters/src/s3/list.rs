@@ -13,6 +13,7 @@ use super::list_page::{Cursor, FolderListing, ObjectPage, parse_page};
 use super::list_query::ListQuery;
 use leeward_core::model::live::{ErrorReason, RequestError};
 use leeward_core::model::stored_object::StoredObject;
+use encoding_rs::UTF_8;
 
 /// A page holds up to 1,000 objects.
 const MAX_PAGES: usize = 100_000;
@@ -196,7 +197,7 @@ impl Bucket {
             || RangeBuffer::new(MAX_PAGE_BYTES),
         ))?;
 
-        parse_page(&String::from_utf8_lossy(&body)).ok_or_else(|| {
+        parse_page(&UTF_8.decode(&body).0).ok_or_else(|| {
             let qualifier = if body.len() > MAX_PAGE_BYTES {
                 "too large to be"
             } else {

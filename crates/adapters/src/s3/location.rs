@@ -86,6 +86,7 @@ impl S3Location {
         let (bucket, prefix) = path.split_once('/').unwrap_or((path, ""));
         let invalid_endpoint =
             |error: EndpointError| refused(format!("the place to probe {error}")).hint(hint);
+
         let endpoint =
             Endpoint::parse(parts.without_path()).map_err(invalid_endpoint)?;
         let bucket = target::parse_bucket(bucket).map_err(|failure| failure.hint(hint))?;
@@ -120,7 +121,6 @@ impl S3Location {
         let region = region.map(target::parse_region).transpose()?;
         let parts = RawUrl::new(url);
         let scheme = parts.scheme().ok_or_else(|| invalid("is not a URL"))?;
-        let rest = parts.without_scheme();
 
         let (server, path, style) = if scheme == "s3" {
             // Require a region instead of assuming Amazon S3. The URL may be the `destination` of a
@@ -129,10 +129,10 @@ impl S3Location {
                 .as_ref()
                 .ok_or_else(|| invalid("names no server; for Amazon S3, add `--region`"))?;
             let server = format!("https://s3.{region}.amazonaws.com");
-            (server, rest.to_owned(), AddressingStyle::Host)
+            (server, parts.without_scheme().to_owned(), AddressingStyle::Host)
         } else {
-            let (authority, path) = rest.split_once('/').unwrap_or((rest, ""));
-            let server = format!("{scheme}://{authority}");
+            let server = parts.without_path().to_owned();
+            let path = parts.path().strip_prefix('/').unwrap_or_default();
             (server, percent_decode(path), AddressingStyle::Path)
         };
 

@@ -11,6 +11,7 @@ use super::request_kind::RequestKind;
 use super::xml::{element_text, has_element};
 use leeward_core::model::{region, target};
 use leeward_core::redact::Redactor;
+use encoding_rs::UTF_8;
 
 pub(super) const MAX_MESSAGE_CHARS: usize = 300;
 const S3_HEADER_PREFIXES: [&str; 2] = ["x-amz-", "x-minio-"];
@@ -56,7 +57,7 @@ impl S3Response {
         redactor: &Redactor,
     ) -> Self {
         let header = |name: &str| header_text(headers, name);
-        let body = String::from_utf8_lossy(body);
+        let body = UTF_8.decode(body).0;
 
         // Every real listing has `IsTruncated`, even an empty one.
         let is_invalid_list =

@@ -28,6 +28,12 @@ use leeward_core::suggestion::{Flag, Hint, placeholder};
 static SYSTEM_CERTIFICATES: LazyLock<Vec<CertificateDer<'static>>> =
     LazyLock::new(|| rustls_native_certs::load_native_certs().certs);
 
+/// Creating this verifier reads all certificates of the system, so the clients share one.
+static SYSTEM_VERIFIER: LazyLock<Option<Arc<dyn ServerCertVerifier>>> = LazyLock::new(|| {
+    let provider = Arc::new(aws_lc_rs::default_provider());
+    Some(Arc::new(rustls_platform_verifier::Verifier::new(provider).ok()?))
+});
+
 /// Accepts what `standard` accepts, and a trusted CA certificate as the server's own.
 #[derive(Debug)]
 struct StorageVerifier {
@@ -53,7 +59,7 @@ pub(super) fn configure(
         TlsTrust::Any | TlsTrust::UnreadBundle { .. } => {
             return Ok(builder.tls_danger_accept_invalid_certs(true));
         }
-        TlsTrust::System => StorageVerifier::for_system(&provider).ok_or_else(|| {
+        TlsTrust::System => StorageVerifier::for_system().ok_or_else(|| {
             external(
                 "no certificates of authorities are on this machine, so no server can be trusted",
             )
@@ -82,10 +88,9 @@ pub(super) fn with_verifier(
 }
 
 impl StorageVerifier {
-    fn for_system(provider: &Arc<CryptoProvider>) -> Option<Self> {
-        let standard = rustls_platform_verifier::Verifier::new(Arc::clone(provider)).ok()?;
+    fn for_system() -> Option<Self> {
         Some(Self {
-            standard: Arc::new(standard),
+            standard: SYSTEM_VERIFIER.clone()?,
             bundle: None,
         })
     }

@@ -9,6 +9,7 @@ use super::bucket::Bucket;
 use super::send::send_and_read;
 use super::xml::has_element;
 use leeward_core::integrity::DeletedObjects;
+use encoding_rs::UTF_8;
 
 /// Enough for a page of 1,000 versions with the longest keys.
 const MAX_PAGE_BYTES: usize = 4 << 20;
@@ -45,7 +46,7 @@ impl Bucket {
             MAX_PAGE_BYTES,
         ));
         match exchange.status() {
-            Some(200) => parse_page(&String::from_utf8_lossy(&body)),
+            Some(200) => parse_page(&UTF_8.decode(&body).0),
             // The server has no versioning.
             Some(501) => DeletedObjects::Gone,
             _ => DeletedObjects::Unknown,

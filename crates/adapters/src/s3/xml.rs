@@ -36,8 +36,7 @@ pub(super) struct XmlReader<'a> {
 }
 
 impl<'a> XmlReader<'a> {
-    pub(super) fn new(xml: &'a str) -> Self {
-        let source = xml.trim_start_matches('\u{feff}');
+    pub(super) fn new(source: &'a str) -> Self {
         let mut reader = Reader::from_str(source);
 
         let config = reader.config_mut();
@@ -116,7 +115,7 @@ mod tests {
             ),
             ("<Code>a&amp;b & c</Code>", "a&b & c"),
             ("<Code>&nbsp;&#xD800;</Code>", "\u{fffd}\u{fffd}"),
-            ("\u{feff}<Code> ä<b>c </Code>", " ä<b>c "),
+            ("<Code> ä<b>c </Code>", " ä<b>c "),
             ("<!-- <Code>a</Code> --><Code>b</Code><Code>c</Code>", "b"),
             ("upstream: </p><br><Code>x</Code><Mess", "x"),
         ] {

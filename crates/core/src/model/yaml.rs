@@ -175,7 +175,8 @@ fn syntax_failure(text: &str, error: &serde_yaml::Error) -> Failure {
     refused(error.to_string())
 }
 
-/// Removes a byte order mark, which `serde_yaml` would read as a document.
+/// YAML allows a byte order mark, but `serde_yaml` would read it as a document. A text that was
+/// never a file can have one, such as the Helm values in a generated ConfigMap.
 fn strip_bom(text: &str) -> &str {
     text.strip_prefix('\u{feff}').unwrap_or(text)
 }
