@@ -42,30 +42,26 @@ mod tests;
 pub(crate) use advance::AdvanceArgs;
 pub(crate) use api_server::ApiServerArgs;
 pub(crate) use backups::BackupsArgs;
-pub(crate) use build::{BuildArgs,  };
+pub(crate) use build::BuildArgs;
 pub(crate) use check::CheckArgs;
-pub(crate) use command_line::{CommandArgs, CommandLine};
 pub use command_line::command_definition;
-pub use parse::validate_arguments;
+pub(crate) use command_line::{CommandArgs, CommandLine};
 pub(crate) use demo::DemoArgs;
-pub(crate) use diagnose::{ DiagnoseArgs,  };
+pub(crate) use diagnose::DiagnoseArgs;
 pub(crate) use drill::DrillArgs;
-pub(crate) use init::{InitArgs, RbacArgs, };
+pub(crate) use init::{InitArgs, RbacArgs};
 pub(crate) use key::KeyArgs;
 pub(crate) use output::{Color, Format};
-pub(crate) use preview::PreviewArgs;
-pub(crate) use preview::{ChangeArgs, LiveArgs, SecretsArg};
+pub use parse::validate_arguments;
+pub(crate) use preview::{PreviewArgs, SecretsArg};
 pub(crate) use probe::ProbeArgs;
-pub(crate) use publish::{CommentArgs, PipelineArgs,  };
+pub(crate) use publish::{CommentArgs, PipelineArgs};
 pub(crate) use recovery::{
-    Activation, IncidentArgs, PlanArgs, ProposeArgs, RecoveryArgs,  
-     TargetArgs,
+    Activation, IncidentArgs, PlanArgs, ProposeArgs, RecoveryArgs, TargetArgs,
 };
 pub(crate) use repeat::repeat_flags;
 pub(crate) use schema::SchemaArg;
-pub(crate) use status::{  StatusArgs, };
+pub(crate) use status::StatusArgs;
 pub(crate) use typed_flags::TypedCommand;
-pub(crate) use verify::{
-      VerifyArgs,  VerifySecretsArg, 
-};
+pub(crate) use verify::{VerifyArgs, VerifySecretsArg};
 pub(crate) use withdraw::WithdrawArgs;

@@ -10,10 +10,10 @@ use std::os::fd::{AsFd as _, BorrowedFd};
 use std::os::unix::fs::MetadataExt as _;
 
 use anstream::{AutoStream, ColorChoice};
+use leeward_core::report::{Style, StyledText};
 use owo_colors::OwoColorize as _;
 
 use crate::cli::Color;
-use leeward_core::report::{Style, StyledText};
 
 /// An answer that the user can pick at a prompt.
 pub(crate) struct Choice {

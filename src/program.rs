@@ -3,14 +3,15 @@
 use std::process::ExitCode;
 
 use leeward_adapters::errors::error_messages;
+use leeward_core::failure::{FailureKind, hint_of, kind_of};
+use leeward_core::report;
+
 use crate::cli::{Color, CommandLine, Format};
+use crate::commands;
 use crate::commands::ErrorAdvice;
 use crate::console::{Choice, Console, progress, to_ansi};
-use leeward_core::failure::{FailureKind, hint_of, kind_of};
 use crate::verbose::Tracer;
 use crate::workflow::recovery::Undecided;
-use crate::commands;
-use leeward_core::report;
 
 /// The exit code if stdout cannot be written.
 const WRITE_FAILED: u8 = 4;

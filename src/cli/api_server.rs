@@ -3,9 +3,8 @@
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use serde::Serialize;
-
 use leeward_adapters::kubernetes::KubeOptions;
+use serde::Serialize;
 
 /// Selects the Kubernetes API server.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Args, Serialize)]

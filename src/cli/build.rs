@@ -3,11 +3,11 @@
 use std::path::PathBuf;
 
 use clap::{Args, ValueEnum};
+use leeward_adapters::builder::BuilderChoice;
+use leeward_kustomize::restrict::Restrictor;
 use serde::Serialize;
 
 use super::duration::seconds_in;
-use leeward_adapters::builder::BuilderChoice;
-use leeward_kustomize::restrict::Restrictor;
 use crate::state::BuildOptions;
 
 /// Arguments of `build`.

@@ -9,8 +9,8 @@ use jiff::Timestamp;
 use super::help::{self, CommandGroups as _};
 use super::{
     AdvanceArgs, BackupsArgs, BuildArgs, CheckArgs, Color, DemoArgs, DiagnoseArgs, DrillArgs,
-    Format, InitArgs, KeyArgs, PlanArgs, PreviewArgs, ProposeArgs, RbacArgs, SchemaArg,
-    StatusArgs, TypedCommand, VerifyArgs, WithdrawArgs,
+    Format, InitArgs, KeyArgs, PlanArgs, PreviewArgs, ProposeArgs, RbacArgs, SchemaArg, StatusArgs,
+    TypedCommand, VerifyArgs, WithdrawArgs,
 };
 use crate::state::RepositoryOptions;
 

@@ -4,10 +4,10 @@ use std::path::PathBuf;
 
 use clap::Args;
 use clap::builder::BoolishValueParser;
-
-use super::build::BuilderArgs;
 use leeward_adapters::forge;
 use leeward_core::setup::{Account, CiSystem, MIN_TOKEN_DAYS};
+
+use super::build::BuilderArgs;
 
 /// The value of `--cronjob` without an image.
 const DEFAULT_IMAGE: &str = "auto";

@@ -6,10 +6,10 @@ use std::path::PathBuf;
 
 use clap::Args;
 use clap::builder::{BoolishValueParser, OsStringValueParser, TypedValueParser as _};
+use leeward_adapters::forge::ForgeKind;
 use serde::Serialize;
 
 use super::duration::seconds_in;
-use leeward_adapters::forge::ForgeKind;
 
 /// Arguments of `key`.
 #[derive(Debug, Clone, Args, Serialize)]

@@ -5,17 +5,17 @@ use std::ffi::OsString;
 
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{ArgMatches, Command, CommandFactory as _, FromArgMatches as _};
+use leeward_core::model::incident::Stage;
+use leeward_core::suggestion::{Arguments, placeholder};
 
 use super::flag_rules::{find_variable_to_ignore, list_missing_flags, missing_flag_error};
 use super::matches::{find_on_command_line, is_on_command_line, is_set, long_name};
 use super::settings::has_secrets_flag;
 use super::shared_variables::{ignore_values_of_other_commands, ignore_variable};
 use super::{
-    ApiServerArgs, CommandArgs, CommandLine, DiagnoseArgs, Format, PlanArgs,
-    ProposeArgs, RecoveryArgs, TypedCommand, VerifySecretsArg, repair_rules,
+    ApiServerArgs, CommandArgs, CommandLine, DiagnoseArgs, Format, PlanArgs, ProposeArgs,
+    RecoveryArgs, TypedCommand, VerifySecretsArg, repair_rules,
 };
-use leeward_core::model::incident::Stage;
-use leeward_core::suggestion::{Arguments, placeholder};
 
 /// The flags that select a Kubernetes API server.
 const SERVER_FLAGS: &[&str] = &["context", "kubeconfig"];
@@ -308,4 +308,3 @@ fn find_unused_probe_flag(args: &DiagnoseArgs, matches: &ArgMatches) -> Option<&
 
     find_on_command_line(matches, &unused_flags)
 }
-

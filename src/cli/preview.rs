@@ -7,11 +7,11 @@ use std::path::PathBuf;
 
 use clap::builder::BoolishValueParser;
 use clap::{Args, ValueEnum};
+use leeward_core::preview::ApplyMethod;
 
 use super::ApiServerArgs;
 use super::build::{BuilderArgs, LoadRestrictor};
 use super::publish::{CommentArgs, PipelineArgs};
-use leeward_core::preview::ApplyMethod;
 
 /// Arguments of `preview`.
 #[derive(Debug, Clone, Args)]

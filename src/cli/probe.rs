@@ -4,10 +4,11 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use super::duration::seconds_in;
 use clap::Args;
 use clap::builder::BoolishValueParser;
 use serde::Serialize;
+
+use super::duration::seconds_in;
 
 const DEFAULT_TIMEOUT_SECONDS: u64 = 10;
 /// The default with `--as-target`. `SeaweedFS` needs 15 seconds to allocate space for a new bucket.

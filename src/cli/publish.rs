@@ -6,9 +6,8 @@ use std::path::PathBuf;
 
 use clap::Args;
 use clap::builder::BoolishValueParser;
-use serde::Serialize;
-
 use leeward_adapters::forge;
+use serde::Serialize;
 
 /// Controls whether and where the commit is pushed.
 #[derive(Debug, Clone, Args)]

@@ -9,14 +9,14 @@ use std::path::PathBuf;
 use clap::builder::BoolishValueParser;
 use clap::{Args, ValueEnum};
 use jiff::civil::Date;
+use leeward_core::model::incident::{Action, Stage};
+use leeward_core::model::setting::Setting;
 use serde::Serialize;
 
 use super::ApiServerArgs;
 use super::build::{BuilderArgs, LoadRestrictor};
 use super::help::describe_context;
 use super::publish::{PipelineArgs, PullArgs, PushArgs};
-use leeward_core::model::incident::{Action, Stage};
-use leeward_core::model::setting::Setting;
 
 /// Arguments of `plan`.
 #[derive(Debug, Args)]

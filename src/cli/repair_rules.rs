@@ -8,11 +8,11 @@ use std::sync::LazyLock;
 
 use clap::ArgMatches;
 use clap::error::ErrorKind;
-
-use super::matches::{find_on_command_line, is_on_command_line, is_set, long_name};
 use leeward_core::model::incident::Action;
 use leeward_core::model::setting::Setting;
 use leeward_core::suggestion::{Arguments, Flag};
+
+use super::matches::{find_on_command_line, is_on_command_line, is_set, long_name};
 
 const SHARED_FLAGS: &[&str] = &["endpoint", "region", "ca_secret"];
 /// The flags that only the other actions use.

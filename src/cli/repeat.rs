@@ -1,11 +1,11 @@
 //! Repeats the flags of the current run in a suggested command.
 
+use leeward_core::redact;
+use leeward_core::suggestion::{Arguments, Subcommand, placeholder};
 use serde::Serialize;
 use serde_json::Value;
 
 use super::command_line::PROGRAM;
-use leeward_core::redact;
-use leeward_core::suggestion::{Arguments, Subcommand, placeholder};
 
 /// Returns the flags in `args` that `subcommand` also accepts, without default values and with
 /// secrets redacted.

@@ -5,9 +5,9 @@
 //! those variables have to give way.
 
 use clap::ArgMatches;
+use leeward_core::model::incident::Action;
 
 use super::matches::{find_on_command_line, is_from_variable, is_on_command_line, is_set};
-use leeward_core::model::incident::Action;
 
 /// The flags that name or define a target. The other parts of a definition require one of them.
 const TARGET_FLAGS: &[&str] = &["endpoint", "size", "to"];

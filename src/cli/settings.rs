@@ -3,9 +3,9 @@
 
 use clap::ArgMatches;
 use clap::parser::ValueSource;
+use leeward_adapters::forge::ForgeKind;
 
 use super::{CommandArgs, CommandLine, RecoveryArgs, VerifySecretsArg};
-use leeward_adapters::forge::ForgeKind;
 use crate::state::settings::Settings;
 
 impl CommandLine {

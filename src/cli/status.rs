@@ -8,12 +8,12 @@ use std::path::PathBuf;
 
 use clap::Args;
 use clap::builder::BoolishValueParser;
+use leeward_adapters::forge;
 
 use super::ApiServerArgs;
 use super::build::{BuilderArgs, LoadRestrictor};
 use super::duration::seconds_in;
 use super::help::describe_context;
-use leeward_adapters::forge;
 
 /// Arguments of `status`.
 #[derive(Debug, Clone, Args)]

@@ -2,10 +2,10 @@
 
 use clap::error::ErrorKind;
 use clap::{Arg, ArgAction, Command, CommandFactory as _};
+use leeward_core::suggestion::{Subcommand, writing_flags};
 
 use super::shared_variables::ignore_variable;
 use super::{CommandArgs, CommandLine, repeat_flags};
-use leeward_core::suggestion::{Subcommand, writing_flags};
 
 fn all_flags() -> Vec<Arg> {
     let program = CommandLine::command();
@@ -130,4 +130,3 @@ fn key_takes_an_endpoint_only_for_a_new_storage() {
 
     assert_eq!(error.kind(), ErrorKind::MissingRequiredArgument);
 }
-

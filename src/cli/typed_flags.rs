@@ -2,12 +2,12 @@
 //! only these, because it runs in the same environment.
 
 use clap::{Arg, ArgMatches, Command};
-
-use super::command_line::PROGRAM;
-use super::matches::{is_on_command_line, long_name};
-use super::flag_rules;
 use leeward_core::redact::{redact_url_credentials, sanitize_line};
 use leeward_core::suggestion::{Arguments, Flag, Subcommand, SuggestedCommand};
+
+use super::command_line::PROGRAM;
+use super::flag_rules;
+use super::matches::{is_on_command_line, long_name};
 
 /// The ids of the flags that say where and with which rights leeward works. Each comes after those
 /// that it needs.

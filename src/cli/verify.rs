@@ -7,14 +7,14 @@ use std::path::PathBuf;
 
 use clap::builder::BoolishValueParser;
 use clap::{Args, ValueEnum};
+use leeward_adapters::builder::BuilderChoice;
+use leeward_core::model::incident::Stage;
 use serde::Serialize;
 
 use super::ApiServerArgs;
 use super::build::LoadRestrictor;
 use super::duration::seconds_in;
 use super::publish::{CommentArgs, PipelineArgs};
-use leeward_adapters::builder::BuilderChoice;
-use leeward_core::model::incident::Stage;
 
 /// Arguments of `verify`.
 #[derive(Debug, Clone, Args)]

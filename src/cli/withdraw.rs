@@ -4,10 +4,10 @@
 use std::path::PathBuf;
 
 use clap::Args;
-
-use super::duration::seconds_in;
 use leeward_adapters::forge;
 use leeward_core::model::incident::Stage;
+
+use super::duration::seconds_in;
 
 /// Arguments of `withdraw`.
 #[derive(Debug, Clone, Args)]

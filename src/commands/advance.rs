@@ -3,21 +3,21 @@
 use std::time::Duration;
 
 use jiff::Timestamp;
+use leeward_adapters::errors::{error_messages, to_failure};
+use leeward_adapters::git::Signing;
+use leeward_adapters::net::pushgateway::Metrics;
+use leeward_core::advance::AdvanceState;
+use leeward_core::failure::{hint_of, kind_of};
+use leeward_core::next_step::by_hand;
+use leeward_core::report::{AdvanceOutcome, AdvanceReport, failure_json_with_report};
+use leeward_core::suggestion::{Hint, Subcommand};
 
 use super::CommandOutput;
 use super::error_advice::fit_hint;
 use super::monitoring::{Job, Monitoring};
 use super::session::Session;
-use leeward_core::advance::AdvanceState;
 use crate::cli::{AdvanceArgs, Format};
-use leeward_adapters::errors::{error_messages, to_failure};
-use leeward_core::failure::{hint_of, kind_of};
-use leeward_adapters::git::Signing;
-use leeward_adapters::net::pushgateway::Metrics;
-use leeward_core::next_step::by_hand;
-use leeward_core::report::{AdvanceOutcome, AdvanceReport, failure_json_with_report};
 use crate::state::RepositoryOptions;
-use leeward_core::suggestion::{Hint, Subcommand};
 use crate::workflow::advance::{self, AdvanceRequest};
 
 pub(super) fn run(

@@ -3,14 +3,14 @@
 use std::time::Duration;
 
 use jiff::Timestamp;
+use leeward_core::integrity::Depth;
+use leeward_core::suggestion::Subcommand;
 
 use super::CommandOutput;
 use super::context::require_configured_context;
 use crate::cli::{BackupsArgs, Format, repeat_flags};
 use crate::console::progress;
-use leeward_core::integrity::Depth;
 use crate::state::{BuildOptions, RepositoryOptions, Workspace};
-use leeward_core::suggestion::Subcommand;
 use crate::workflow::backups::verify::{
     self, LiveSource, RestoreRequest, UrlSource, VerificationOutcome, VerificationRequest,
     VerificationSource,

@@ -1,16 +1,16 @@
 //! `leeward check`: reports whether each cluster can be restored, and could fail over.
 
 use jiff::Timestamp;
+use leeward_adapters::net::pushgateway::Metrics;
+use leeward_core::failure::usage;
+use leeward_core::report::ReadinessReport;
+use leeward_core::suggestion::{Hint, placeholder};
 
 use super::CommandOutput;
 use super::monitoring::{Job, Monitoring};
 use crate::cli::{CheckArgs, Format};
-use leeward_core::failure::usage;
-use leeward_adapters::net::pushgateway::Metrics;
-use leeward_core::report::ReadinessReport;
 use crate::state::RepositoryOptions;
 use crate::state::config::ConfigFile;
-use leeward_core::suggestion::{Hint, placeholder};
 use crate::workflow::check::{self, CheckRequest};
 
 pub(super) fn run(

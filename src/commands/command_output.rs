@@ -1,8 +1,9 @@
 //! What a command returns for `main` to print.
 
-use crate::cli::Format;
 use leeward_core::failure::Failure;
 use leeward_core::report::{Report, StyledText};
+
+use crate::cli::Format;
 
 /// Separates the screens of a long output. An interactive terminal waits for Enter there.
 pub(crate) const SCREEN_END: char = '\u{c}';

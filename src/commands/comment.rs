@@ -4,13 +4,13 @@
 use std::time::Duration;
 
 use anyhow::Context as _;
+use leeward_adapters::forge::CommentCounts;
+use leeward_adapters::git::Repository;
+use leeward_core::report::Report;
 
 use super::CommandOutput;
 use super::outputs::StepOutputs;
 use crate::cli::CommentArgs;
-use leeward_adapters::forge::CommentCounts;
-use leeward_adapters::git::Repository;
-use leeward_core::report::Report;
 use crate::workflow::shared::comments::{CommentRequest, PullSearch, ScopedReport, post_comments};
 
 /// The settings for posting the reports of a run.

@@ -8,15 +8,14 @@ use std::path::Path;
 use std::sync::mpsc;
 use std::time::Duration;
 
-use clap::Command;
-use clap::CommandFactory as _;
+use clap::{Command, CommandFactory as _};
 use clap_complete::env::{CompleteEnv, Shells};
 use clap_complete::{ArgValueCandidates, CompletionCandidate, Shell};
-
 use leeward_adapters::builder::BuilderChoice;
+use leeward_core::suggestion::quoted;
+
 use crate::cli::CommandLine;
 use crate::state::{BuildOptions, Deployment, RepositoryOptions, Workspace};
-use leeward_core::suggestion::quoted;
 use crate::workflow::completion;
 
 /// The script sets this variable to request candidates.

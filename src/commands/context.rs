@@ -1,8 +1,9 @@
 //! Keeps flags that act on a cluster from falling back to the current kubeconfig context.
 
 use leeward_core::failure::usage;
-use crate::state::Workspace;
 use leeward_core::suggestion::{Flag, Hint, placeholder};
+
+use crate::state::Workspace;
 
 /// Fails if `flag` was used without `--context`, and `leeward.yaml` names no context either.
 pub(super) fn require_configured_context(

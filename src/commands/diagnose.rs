@@ -5,16 +5,16 @@ use std::os::unix::fs::FileTypeExt as _;
 use std::time::Duration;
 
 use jiff::Timestamp;
+use leeward_adapters::kubernetes::KubeOptions;
+use leeward_core::next_step::by_hand::UserStep;
+use leeward_core::suggestion::{Hint, Subcommand};
 
 use super::CommandOutput;
 use super::diagnosed_recovery::complete_recoveries;
 use super::session::Session;
 use crate::cli::{DiagnoseArgs, Format, ProbeArgs, repeat_flags};
-use leeward_adapters::kubernetes::KubeOptions;
-use leeward_core::next_step::by_hand::UserStep;
 use crate::state::credentials_file::CredentialsFile;
 use crate::state::{RepositoryOptions, Workspace};
-use leeward_core::suggestion::{Hint, Subcommand};
 use crate::workflow::diagnose::{
     self, AllOutcome, DiagnoseRequest, DiagnosisOptions, DiagnosisSubject, ProbeOptions, ProbeScope,
 };

@@ -1,11 +1,12 @@
 //! Completes the recovery that the text of a diagnosis suggests, so that it works as printed.
 
-use super::live_diagnosis::LIVE_DIAGNOSIS;
-use super::session::Session;
 use leeward_core::model::cluster::Cluster;
 use leeward_core::model::incident::Action;
-use crate::state::Workspace;
 use leeward_core::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
+
+use super::live_diagnosis::LIVE_DIAGNOSIS;
+use super::session::Session;
+use crate::state::Workspace;
 use crate::workflow::diagnose::{AllOutcome, DiagnoseRequest};
 
 /// Where Git has the diagnosed clusters.

@@ -4,6 +4,10 @@ use std::path::Path;
 
 use clap::ValueEnum as _;
 use jiff::Timestamp;
+use leeward_adapters::git::Repository;
+use leeward_core::failure::{Failure, usage};
+use leeward_core::report::escaped;
+use leeward_core::suggestion::Hint;
 
 use super::monitoring::Monitoring;
 use super::session::Session;
@@ -13,12 +17,8 @@ use super::{
 };
 use crate::cli::{CommandArgs, CommandLine, Format};
 use crate::console::Console;
-use leeward_core::failure::{Failure, usage};
-use leeward_adapters::git::Repository;
-use leeward_core::report::escaped;
 use crate::state::settings::Settings;
 use crate::state::{BuildOptions, Workspace};
-use leeward_core::suggestion::Hint;
 
 /// Returns whether `--repo`, which defaults to the current folder, is inside a Git repository.
 pub(crate) fn is_in_repository(line: &CommandLine) -> bool {

@@ -1,13 +1,13 @@
 //! Turns the hint of an error into advice that works as printed.
 
 use clap::CommandFactory as _;
+use leeward_core::model::incident::Stage;
+use leeward_core::next_step::by_hand;
+use leeward_core::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand};
 
 use super::session::Session;
 use crate::cli::CommandLine;
-use leeward_core::model::incident::Stage;
-use leeward_core::next_step::by_hand;
 use crate::state::RepositoryOptions;
-use leeward_core::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand};
 
 /// The advice below an error.
 #[derive(Default)]

@@ -3,12 +3,13 @@
 use std::path::Path;
 use std::time::Duration;
 
+use leeward_adapters::kubernetes::KubeOptions;
+use leeward_core::failure::usage;
+use leeward_core::setup::{Interval, ReleaseUrl, parse_image};
+
 use super::CommandOutput;
 use crate::cli::{Format, InitArgs};
 use crate::console::{Console, is_interactive};
-use leeward_core::failure::usage;
-use leeward_adapters::kubernetes::KubeOptions;
-use leeward_core::setup::{Interval, ReleaseUrl, parse_image};
 use crate::workflow::setup::init::{self, InitRequest};
 use crate::workflow::setup::{ContextSearch, Prompt};
 

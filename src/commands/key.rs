@@ -3,15 +3,15 @@
 use std::time::Duration;
 
 use jiff::Timestamp;
+use leeward_adapters::git::Signing;
+use leeward_core::failure::{Failure, FailureKind, usage};
+use leeward_core::model::target::DEFAULT_REGION;
+use leeward_core::suggestion::{Flag, Hint, Subcommand, placeholder};
 
 use super::CommandOutput;
 use super::context::require_configured_context;
 use crate::cli::{Format, KeyArgs, repeat_flags};
-use leeward_core::failure::{Failure, FailureKind, usage};
-use leeward_adapters::git::Signing;
-use leeward_core::model::target::DEFAULT_REGION;
 use crate::state::{BuildOptions, RepositoryOptions, Workspace};
-use leeward_core::suggestion::{Flag, Hint, Subcommand, placeholder};
 use crate::workflow::keys::{
     self, KeyAction, KeyOutcome, KeyRequest, KeySettings, KeyStorage, RotationOptions,
 };

@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use jiff::Timestamp;
-
-use crate::cli::RecoveryArgs;
 use leeward_core::diagnose::Cause;
 use leeward_core::failure::refused;
 use leeward_core::report::{DiagnosisFilter, DiagnosisReport};
-use crate::state::{RepositoryOptions, Workspace};
 use leeward_core::suggestion::Arguments;
+
+use crate::cli::RecoveryArgs;
+use crate::state::{RepositoryOptions, Workspace};
 use crate::workflow::diagnose::{
     self, AllOutcome, DiagnoseRequest, DiagnosisOptions, DiagnosisSubject, ProbeOptions,
 };

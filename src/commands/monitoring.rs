@@ -6,10 +6,10 @@
 use std::time::Duration;
 
 use jiff::SignedDuration;
-
 use leeward_adapters::errors::to_failure;
-use leeward_core::model::git_address::GitAddress;
 use leeward_adapters::net::pushgateway::{Group, Metrics};
+use leeward_core::model::git_address::GitAddress;
+
 use crate::state::{BuildOptions, RepositoryOptions, Workspace};
 
 const ADDRESS_VARIABLE: &str = "LEEWARD_PUSHGATEWAY";

@@ -8,15 +8,15 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use anyhow::Context as _;
-
-use super::CommandOutput;
-use crate::cli::PipelineArgs;
 use leeward_adapters::errors::error_messages;
+use leeward_adapters::system::atomic_file;
 use leeward_core::failure::{hint_of, kind_of};
 use leeward_core::model::finding::{Finding, Level};
 use leeward_core::report;
 use leeward_core::report::FindingReport;
-use leeward_adapters::system::atomic_file;
+
+use super::CommandOutput;
+use crate::cli::PipelineArgs;
 
 /// The results that a command passes to the pipeline.
 #[derive(Debug, Clone, Default)]

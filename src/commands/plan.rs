@@ -1,13 +1,13 @@
 //! `leeward plan`: shows the changes, risks and files of a recovery.
 
 use jiff::Timestamp;
+use leeward_core::suggestion::{Arguments, Flag};
 
 use super::CommandOutput;
 use super::recovery::{check_typed_flags, open_workspace, to_recovery_request, update_selection};
 use super::recovery_output::to_output;
 use super::session::Session;
 use crate::cli::{Format, PlanArgs};
-use leeward_core::suggestion::{Arguments, Flag};
 use crate::workflow::plan::{self, PlanRequest};
 
 pub(super) fn run(

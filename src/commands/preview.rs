@@ -5,13 +5,13 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use jiff::Timestamp;
+use leeward_core::report::Report as _;
 
 use super::CommandOutput;
 use super::comment::CommentStep;
 use super::outputs::{self, StepOutputs, StepResult};
 use super::session::Session;
 use crate::cli::{Format, PreviewArgs, SecretsArg};
-use leeward_core::report::Report as _;
 use crate::state::{RepositoryOptions, Workspace};
 use crate::workflow::preview::{self, LiveOptions, PreviewRequest, SecretAccess};
 use crate::workflow::shared::comments::{PullSearch, ScopedReport};

@@ -1,6 +1,8 @@
 //! `leeward propose`: commits a recovery, and optionally pushes it and opens a pull request.
 
 use jiff::Timestamp;
+use leeward_adapters::git::Signing;
+use leeward_core::report::{PlanReport, Report as _};
 
 use super::CommandOutput;
 use super::outputs::{self, StepOutputs};
@@ -8,8 +10,6 @@ use super::recovery::{check_typed_flags, open_workspace, to_recovery_request, up
 use super::recovery_output::to_output;
 use super::session::Session;
 use crate::cli::{Format, ProposeArgs};
-use leeward_adapters::git::Signing;
-use leeward_core::report::{PlanReport, Report as _};
 use crate::workflow::propose::{self, ProposeRequest, PullRequestOptions, PushOptions};
 use crate::workflow::recovery::RecoveryRequest;
 

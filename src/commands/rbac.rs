@@ -1,8 +1,9 @@
 //! `leeward rbac`: prints the service accounts and roles for a pipeline or a `CronJob`.
 
+use leeward_core::setup::Account;
+
 use super::CommandOutput;
 use crate::cli::RbacArgs;
-use leeward_core::setup::Account;
 use crate::workflow::setup::rbac::{self, RbacRequest};
 
 pub(super) fn run(args: &RbacArgs) -> anyhow::Result<CommandOutput> {

@@ -4,11 +4,6 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
 use jiff::Timestamp;
-
-use super::live_diagnosis::{LIVE_DIAGNOSIS, diagnose_for_recovery};
-use super::repair::parse_repair;
-use super::session::Session;
-use crate::cli::{Activation, IncidentArgs, RecoveryArgs, TargetArgs, repeat_flags};
 use leeward_adapters::errors::to_failure;
 use leeward_core::failure::Failure;
 use leeward_core::model::incident::{Action, Stage};
@@ -22,11 +17,15 @@ use leeward_core::redact;
 use leeward_core::redact::sanitize_line;
 use leeward_core::render::overlay::ActivationMethod;
 use leeward_core::report::{DiagnosisFilter, parse_verdicts};
-use crate::state::config::ConfigFile;
-use crate::state::files;
-use crate::state::incidents::Incidents;
-use crate::state::{RepositoryOptions, Workspace};
 use leeward_core::suggestion::{Arguments, Subcommand, SuggestedCommand, placeholder};
+
+use super::live_diagnosis::{LIVE_DIAGNOSIS, diagnose_for_recovery};
+use super::repair::parse_repair;
+use super::session::Session;
+use crate::cli::{Activation, IncidentArgs, RecoveryArgs, TargetArgs, repeat_flags};
+use crate::state::config::ConfigFile;
+use crate::state::incidents::Incidents;
+use crate::state::{RepositoryOptions, Workspace, files};
 use crate::workflow::recovery::{
     IncidentOptions, KeyOptions, MissingOption, RecoveryFlags, RecoveryRequest, SavedDiagnosis,
     SavedVerdict, SelectionOptions, TargetOptions,

@@ -2,13 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use super::CommandOutput;
-use super::session::Session;
-use crate::cli::Format;
 use leeward_core::next_step::by_hand::{self, UserStep};
 use leeward_core::plan::selection::warn_unused_flags;
 use leeward_core::report::{PlanReport, PullRequestStatus};
 use leeward_core::suggestion::{Flag, Hint, Subcommand};
+
+use super::CommandOutput;
+use super::session::Session;
+use crate::cli::Format;
 use crate::workflow::recovery::RecoveryOutcome;
 
 pub(super) fn to_output(

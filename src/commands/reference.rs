@@ -1,14 +1,14 @@
 //! `leeward schema` and `leeward man`: print reference material that is generated from the code.
 
 use clap::CommandFactory as _;
-
-use super::CommandOutput;
-use crate::cli::{CommandLine, SchemaArg};
 use leeward_core::model::config::Config;
 use leeward_core::report::{
     AdvanceOutcome, BackupVerificationReport, CheckReport, DiagnosisList, DiagnosisReport,
     StatusReport, VerdictListReport, VerdictReport,
 };
+
+use super::CommandOutput;
+use crate::cli::{CommandLine, SchemaArg};
 
 pub(super) fn schema(document: SchemaArg) -> anyhow::Result<CommandOutput> {
     let schema = match document {

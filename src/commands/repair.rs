@@ -1,13 +1,13 @@
 //! Collects the new values of a repair from the flags and the diagnosis.
 
 use anyhow::Context as _;
-
-use crate::cli::{RecoveryArgs, TargetArgs};
 use leeward_core::failure::{Failure, usage};
 use leeward_core::model::incident::{Action, Stage};
 use leeward_core::model::repair::RepairSettings;
 use leeward_core::model::setting::{Setting, SuggestedSetting};
 use leeward_core::suggestion::{Flag, Hint};
+
+use crate::cli::{RecoveryArgs, TargetArgs};
 use crate::workflow::recovery::{RepairOptions, SavedDiagnosis};
 
 /// Returns `None` unless the flags or the diagnosis ask for a repair.

@@ -4,15 +4,16 @@
 use std::cell::OnceCell;
 use std::collections::BTreeSet;
 
-use super::CommandOutput;
-use crate::cli::{CommandLine, Format, TypedCommand};
 use leeward_adapters::forge::ForgeKind;
 use leeward_adapters::git::Repository;
 use leeward_core::next_step::by_hand::{OpenStage, Publication, UserStep};
 use leeward_core::report::{PullRequestStatus, render_user_steps};
+use leeward_core::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand};
+
+use super::CommandOutput;
+use crate::cli::{CommandLine, Format, TypedCommand};
 use crate::state::incidents::parse_branch_name;
 use crate::state::{BuildOptions, RepositoryOptions, Workspace};
-use leeward_core::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand};
 use crate::workflow::shared::forges::find_forge_flags;
 
 /// The flags that later stages need too, and that `advance` does not have.

@@ -5,18 +5,18 @@ use std::path::Path;
 use std::time::Duration;
 
 use jiff::Timestamp;
-
-use super::CommandOutput;
-use super::session::Session;
-use crate::cli::{Format, StatusArgs};
 use leeward_core::diagnose::clock::BucketRules;
 use leeward_core::failure::Failure;
 use leeward_core::model::binlog::BinlogExpiry;
 use leeward_core::next_step::by_hand::{self, UserStep};
 use leeward_core::report::{self, StatusReport};
+use leeward_core::suggestion::Hint;
+
+use super::CommandOutput;
+use super::session::Session;
+use crate::cli::{Format, StatusArgs};
 use crate::state::credentials_file::CredentialsFile;
 use crate::state::{RepositoryOptions, Workspace};
-use leeward_core::suggestion::Hint;
 use crate::workflow::status::{
     KeyOptions, OverviewOutcome, PullRequestLookup, StatusOutcome, StatusRequest, read_overview,
     read_status,

@@ -5,22 +5,22 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use jiff::Timestamp;
+use leeward_adapters::forge::Marker;
+use leeward_adapters::kubernetes::ReadDetail;
+use leeward_core::integrity::Depth;
+use leeward_core::model::name::IncidentId;
+use leeward_core::report::{Report, VerdictReport};
+use leeward_core::suggestion::Arguments;
+use leeward_core::suggestion::Subcommand::Verify;
+use leeward_core::verify::Outcome;
 
 use super::CommandOutput;
 use super::comment::CommentStep;
 use super::outputs::{self, StepOutputs, StepResult};
 use crate::cli::{Format, VerifyArgs, VerifySecretsArg, repeat_flags};
 use crate::console::progress;
-use leeward_adapters::forge::Marker;
-use leeward_core::integrity::Depth;
-use leeward_adapters::kubernetes::ReadDetail;
-use leeward_core::model::name::IncidentId;
-use leeward_core::report::{Report, VerdictReport};
 use crate::state::incidents::{ProposalQuery, branch_name};
 use crate::state::{BuildOptions, RepositoryOptions, Workspace};
-use leeward_core::suggestion::Arguments;
-use leeward_core::suggestion::Subcommand::Verify;
-use leeward_core::verify::Outcome;
 use crate::workflow::shared::comments::{PullSearch, ScopedReport};
 use crate::workflow::verify::{
     BackupSelection, BuildOverrides, PollOptions, STEP_TIMEOUT, Verification, VerifyOutcome,

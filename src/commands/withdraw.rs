@@ -2,13 +2,14 @@
 
 use std::time::Duration;
 
+use leeward_core::model::name::IncidentId;
+use leeward_core::next_step::by_hand;
+use leeward_core::suggestion::{Hint, Subcommand, SuggestedCommand};
+
 use super::CommandOutput;
 use super::session::Session;
 use crate::cli::{Format, WithdrawArgs};
-use leeward_core::model::name::IncidentId;
-use leeward_core::next_step::by_hand;
 use crate::state::RepositoryOptions;
-use leeward_core::suggestion::{Hint, Subcommand, SuggestedCommand};
 use crate::workflow::withdraw::{WithdrawOutcome, WithdrawRequest, withdraw};
 
 pub(super) fn run(

@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 
 use http::{Method, StatusCode};
 use jiff::Timestamp;
+use leeward_core::model::json_merge::merge_values;
 use serde_json::{Value, json};
 
 use super::http::{Handler, Request, Response, json_response, parameter, response};
 use super::text_at;
-use leeward_core::model::json_merge::merge_values;
 
 pub(super) const CLUSTER: &str = "PerconaXtraDBCluster";
 pub(super) const BACKUP: &str = "PerconaXtraDBClusterBackup";

@@ -12,11 +12,10 @@ use hyper::body::{Bytes, Incoming};
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper_util::rt::TokioIo;
+use leeward_core::model::percent::percent_decode;
 use serde_json::Value;
 use tokio::net::TcpListener;
 use tokio::sync::oneshot;
-
-use leeward_core::model::percent::percent_decode;
 
 const MAX_REQUEST_BYTES: usize = 1024 * 1024;
 

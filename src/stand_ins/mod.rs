@@ -12,12 +12,12 @@ mod operator;
 mod site;
 mod storage;
 
+use serde_json::Value;
+
 pub(crate) use forge::{Forge, PROJECT, PullRequest};
 pub(crate) use http::Server;
 pub(crate) use site::{Site, kubeconfig};
 pub(crate) use storage::Storage;
-
-use serde_json::Value;
 
 /// Returns the string at a JSON pointer, or an empty one.
 fn text_at<'a>(object: &'a Value, pointer: &str) -> &'a str {

@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use http::header::{AUTHORIZATION, RANGE};
 use http::{HeaderValue, StatusCode};
 use jiff::Timestamp;
+use leeward_core::model::percent::percent_decode;
 
 use super::backup_files::{Files, md5_hex};
 use super::http::{Handler, Request, Response, parameter, response};
-use leeward_core::model::percent::percent_decode;
 
 #[derive(Default)]
 pub(crate) struct Storage {

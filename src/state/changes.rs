@@ -3,9 +3,8 @@
 use std::collections::BTreeMap;
 
 use anyhow::Context as _;
-
-use leeward_kustomize::files::{Files, Patched};
 use leeward_core::model::path::RepoPath;
+use leeward_kustomize::files::{Files, Patched};
 
 /// The new content of each changed file, or `None` for a deleted one.
 pub(crate) type FileChanges = BTreeMap<RepoPath, Option<Vec<u8>>>;

@@ -3,17 +3,17 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
-
-use leeward_core::failure::{Failure, refused};
 use leeward_adapters::git::{Repository, Tree};
-use leeward_kustomize::encoding;
-use leeward_kustomize::files::Files as _;
+use leeward_core::failure::{Failure, refused};
 use leeward_core::model::config::{self, Config};
 use leeward_core::model::finding::{Finding, ids};
 use leeward_core::model::yaml;
 use leeward_core::redact;
-use crate::state::files;
 use leeward_core::suggestion::{Flag, Hint, placeholder};
+use leeward_kustomize::encoding;
+use leeward_kustomize::files::Files as _;
+
+use crate::state::files;
 
 /// A configuration file that replaces the `leeward.yaml` of the base branch.
 #[derive(Clone)]

@@ -8,12 +8,11 @@ use std::path::Path;
 
 use anyhow::Context as _;
 use base64::Engine as _;
-use serde_json::Value;
-
-use leeward_core::failure::{Failure, refused};
-use leeward_kustomize::encoding;
 use leeward_adapters::s3::S3Credentials;
+use leeward_core::failure::{Failure, refused};
 use leeward_core::suggestion::{Flag, Hint, placeholder};
+use leeward_kustomize::encoding;
+use serde_json::Value;
 
 const MIB: u64 = 1024 * 1024;
 

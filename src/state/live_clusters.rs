@@ -1,13 +1,14 @@
 //! Combines what a site shows about a cluster with what Git declares. Every command gets its
 //! [`LiveCluster`] here, so that none lacks the operator's version or the intended settings.
 
-use super::Workspace;
-use super::sites::{BackupCache, ConnectedCluster, LiveCluster, Observation};
-use leeward_core::integrity::RestoreVersions;
 use leeward_adapters::kubernetes::KubeOptions;
+use leeward_core::integrity::RestoreVersions;
 use leeward_core::model::cluster::{Cluster, ClusterId};
 use leeward_core::model::observed::{BackupObject, ClusterState};
 use leeward_core::model::version::VersionRules;
+
+use super::Workspace;
+use super::sites::{BackupCache, ConnectedCluster, LiveCluster, Observation};
 
 /// What the caller knows about a live cluster from Git.
 #[derive(Clone, Copy)]

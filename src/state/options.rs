@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use leeward_adapters::builder::{Builder, BuilderChoice};
-use leeward_core::next_step::{Invocation};
+use leeward_core::next_step::Invocation;
 use leeward_core::suggestion::{Hint, SuggestedCommand};
 
 /// The GitOps repository and the revision to read.

@@ -8,17 +8,16 @@ use std::sync::{Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
 use jiff::Timestamp;
-use secrecy::ExposeSecret as _;
-use sha2::{Digest as _, Sha256};
-
-use leeward_core::failure::Failure;
 use leeward_adapters::kubernetes::PortForwards;
+use leeward_adapters::s3::{AddressingStyle, StalledServers, StorageProbe, probe};
+use leeward_adapters::threads::memo::Memo;
+use leeward_adapters::threads::parallel;
+use leeward_core::failure::Failure;
 use leeward_core::model::finding::Finding;
 use leeward_core::model::probe::ProbeLog;
 use leeward_core::redact::Resolved;
-use leeward_adapters::s3::{AddressingStyle, StalledServers, StorageProbe, probe_via};
-use leeward_adapters::threads::memo::Memo;
-use leeward_adapters::threads::parallel;
+use secrecy::ExposeSecret as _;
+use sha2::{Digest as _, Sha256};
 
 type ProbeResult = Result<ProbeLog, Failure>;
 
@@ -47,7 +46,7 @@ impl ProbeCache {
         }
     }
 
-    /// Like [`probe_via`], but reuses earlier results.
+    /// Like [`probe`], but reuses earlier results.
     pub(crate) fn probe(
         &self,
         requests: &[StorageProbe],
@@ -84,8 +83,7 @@ impl ProbeCache {
         }
 
         let started = Instant::now();
-        let result =
-            probe_via(&self.forwards, std::slice::from_ref(request), timeout, now).remove(0);
+        let result = probe(&self.forwards, std::slice::from_ref(request), timeout, now).remove(0);
         if started.elapsed() >= timeout {
             self.stalled.insert(&request.location);
         }

@@ -4,19 +4,20 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
-use super::shared_repository::SharedRepository;
-use leeward_core::discovery::remote::{
-    RemoteFiles, RemoteSource, fetch_recursively, list_remote_addresses,
-};
 use leeward_adapters::errors::{borrow_result, to_failure};
-use leeward_core::failure::{Failure, external, refused};
 use leeward_adapters::git::FetchedCommit;
-use leeward_kustomize::{FILE_BYTES, encoding};
-use leeward_core::model::remote_address::{AllowedRemotes, GitBase, RemoteAddress, VENDOR_HINT};
-use leeward_core::model::yaml;
 use leeward_adapters::net::download;
 use leeward_adapters::threads::memo::Memo;
 use leeward_adapters::threads::parallel;
+use leeward_core::discovery::remote::{
+    RemoteFiles, RemoteSource, fetch_recursively, list_remote_addresses,
+};
+use leeward_core::failure::{Failure, external, refused};
+use leeward_core::model::remote_address::{AllowedRemotes, GitBase, RemoteAddress, VENDOR_HINT};
+use leeward_core::model::yaml;
+use leeward_kustomize::{FILE_BYTES, encoding};
+
+use super::shared_repository::SharedRepository;
 
 const BASE_ADVICE: &str = "check the address and your access to it";
 const FILE_ADVICE: &str = "check the address, which must need no login";

@@ -3,10 +3,11 @@
 //! They decide which token is sent and what is read from a cluster. So they come only from the base
 //! revision, never from the work tree, `--head` or `--config`.
 
-use super::config::read_committed_config;
 use leeward_adapters::forge::{ForgeKind, Project};
 use leeward_adapters::git::Repository;
 use leeward_core::model::config::Config;
+
+use super::config::read_committed_config;
 
 /// The defaults for flags that neither the command line nor a variable sets.
 #[derive(Debug, Clone, Default)]

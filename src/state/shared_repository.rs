@@ -1,7 +1,8 @@
 //! A repository that several threads can read.
 
-use leeward_adapters::git::{BlobCache, RemoteUrlCache, Repository};
 use std::path::{Path, PathBuf};
+
+use leeward_adapters::git::{BlobCache, RemoteUrlCache, Repository};
 use thread_local::ThreadLocal;
 
 /// A repository with one handle for each thread. A libgit2 handle cannot be shared, so each thread

@@ -2,17 +2,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::sites::{Observations, access_for, cluster_lookup};
-use super::{Deployment, Sites};
-use leeward_core::discovery::Inventory;
 use leeward_adapters::kubernetes::{KubeClient, KubeOptions, ReadDetail, ReadRequest};
-use leeward_kustomize::files::Files;
+use leeward_core::discovery::Inventory;
 use leeward_core::model::cluster::ClusterId;
 use leeward_core::model::config::Config;
 use leeward_core::model::live::ReadResult;
 use leeward_core::model::object::ObjectId;
 use leeward_core::model::observed::ClusterState;
 use leeward_core::source_proof::{FoundObjects, LiveView, Provenance, RepositoryFacts, Source};
+use leeward_kustomize::files::Files;
+
+use super::sites::{Observations, access_for, cluster_lookup};
+use super::{Deployment, Sites};
 
 pub(crate) type Provenances = BTreeMap<ClusterId, Provenance>;
 

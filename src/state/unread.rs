@@ -3,9 +3,9 @@
 //! A cluster that is known keeps the errors of its own reads. This list has the folders, files and
 //! sites whose clusters are not known, so that no result passes by leaving them out.
 
+use leeward_adapters::kubernetes::KubeOptions;
 use leeward_core::discovery::UnmanagedCluster;
 use leeward_core::failure::Failure;
-use leeward_adapters::kubernetes::KubeOptions;
 use leeward_core::model::config::Config;
 use leeward_core::model::finding::{Finding, Level, ids};
 use leeward_core::model::selector::Selector;

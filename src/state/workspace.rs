@@ -3,12 +3,6 @@
 use std::sync::{Arc, LazyLock, Mutex, OnceLock, PoisonError, Weak};
 use std::time::Duration;
 
-use super::deployment::{ClusterSet, SurveyedFleet};
-use super::remotes::{BaseRemotes, FetchLimits, Fetcher, NoRemotes};
-use super::shared_repository::SharedRepository;
-use super::sites::{ClusterSelector, ConnectedCluster};
-use super::unread::{UnreadReason, UnreadSource};
-use super::{BuildOptions, Deployment, ProbeCache, RepositoryOptions, Sites};
 use leeward_adapters::builder::{Builder, BuilderChoice};
 use leeward_adapters::errors::{borrow_result, clone_error, to_failure};
 use leeward_adapters::git::{Base, Repository};
@@ -18,6 +12,13 @@ use leeward_core::model::config::Config;
 use leeward_core::model::selector::Selector;
 use leeward_core::model::version::Version;
 use leeward_core::redact::secret_filter;
+
+use super::deployment::{ClusterSet, SurveyedFleet};
+use super::remotes::{BaseRemotes, FetchLimits, Fetcher, NoRemotes};
+use super::shared_repository::SharedRepository;
+use super::sites::{ClusterSelector, ConnectedCluster};
+use super::unread::{UnreadReason, UnreadSource};
+use super::{BuildOptions, Deployment, ProbeCache, RepositoryOptions, Sites};
 
 /// Opens nothing until it is needed, because some commands also work outside a repository.
 pub(crate) struct Workspace {

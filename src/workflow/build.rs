@@ -7,16 +7,16 @@ use std::io::ErrorKind;
 use std::path::Path;
 
 use anyhow::Context as _;
-
 use leeward_adapters::builder::{Builder, Extent, LocalFiles};
 use leeward_adapters::errors::with_hint;
 use leeward_core::failure::{Failure, hint_of, kind_of, refused};
+use leeward_core::model::path::RepoPath;
+use leeward_core::suggestion::{Flag, Hint, Subcommand, SuggestedCommand};
 use leeward_kustomize::files::Files;
 use leeward_kustomize::restrict::Restrictor;
-use leeward_core::model::path::RepoPath;
+
 use crate::state::deployment::may_be_restricted;
 use crate::state::{BuildOptions, RepositoryOptions, Workspace};
-use leeward_core::suggestion::{Flag, Hint, Subcommand, SuggestedCommand};
 
 pub(crate) struct BuildRequest<'a> {
     /// The folder to build: a path in the repository if `repository.base` is set, and otherwise on

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use leeward_core::model::cluster::Cluster;
+
 use crate::state::Deployment;
 use crate::state::incidents::incident_id_of;
 

@@ -21,4 +21,3 @@ pub(crate) mod shared;
 pub(crate) mod status;
 pub(crate) mod verify;
 pub(crate) mod withdraw;
-

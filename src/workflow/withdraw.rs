@@ -6,21 +6,26 @@
 use std::time::Duration;
 
 use leeward_adapters::errors::to_external_failure;
-use leeward_core::failure::{Failure, refused};
-use leeward_adapters::forge::{self, Marker, PullRequestAction, PullRequestOutcome, PullRequestState};
+use leeward_adapters::forge::{
+    self, Marker, PullRequestAction, PullRequestOutcome, PullRequestState,
+};
 use leeward_adapters::git::{Base, BranchDeletion, Remote, Repository};
-use leeward_core::lifecycle::{self, BackupEvidence, FailbackCondition, IncidentState, Rollout, Undo};
+use leeward_core::failure::{Failure, refused};
+use leeward_core::lifecycle::{
+    self, BackupEvidence, FailbackCondition, IncidentState, Rollout, Undo,
+};
 use leeward_core::model::git_address::GitAddress;
 use leeward_core::model::incident::{Incident, Stage};
 use leeward_core::model::name::{IncidentId, closest_name};
 use leeward_core::plan::new_incident_command;
 use leeward_core::redact;
 use leeward_core::report::{RemoteRemoval, Removal, WithdrawalReport};
+use leeward_core::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand};
+
 use crate::state::incidents::{
     IncidentBranches, IncidentStages, Incidents, branch_name, incident_id_of,
 };
 use crate::state::{RepositoryOptions, Workspace};
-use leeward_core::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand};
 use crate::workflow::shared::forges::{connect, detect_project, pull_request_result};
 
 #[derive(Clone)]

@@ -7,11 +7,10 @@ use std::time::Duration;
 
 use serde_json::json;
 
-use crate::testbed::Testbed;
 use crate::testbed::argocd::{ArgoApplyMode, ArgoSyncPolicy};
 use crate::testbed::gitea::FileTree;
-use crate::testbed::pxc_objects;
 use crate::testbed::wait::wait_until;
+use crate::testbed::{Testbed, pxc_objects};
 
 /// Returns the files of a kustomization with the `ConfigMap` `from-git`, whose entry `key` holds
 /// `value`.

@@ -11,13 +11,12 @@ use std::process::Output;
 use serde_json::{Value, json};
 
 use crate::copy_site::{upload, with_manifest};
-use crate::testbed::Testbed;
 use crate::testbed::certificate::{TestCa, Validity};
 use crate::testbed::kubernetes::ControlPlane;
 use crate::testbed::process::search_path;
 use crate::testbed::s3_server::{ROOT_SECRET, ROOT_USER, S3Options, S3Server};
 use crate::testbed::s3_software::S3Software;
-use crate::testbed::{program, pxc_objects};
+use crate::testbed::{Testbed, program, pxc_objects};
 
 /// The namespace of the cluster.
 const NAMESPACE: &str = "copied";

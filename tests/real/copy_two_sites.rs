@@ -10,9 +10,8 @@ use serde_json::{Value, json};
 use crate::copy_script::{run_copy_script, storage};
 use crate::copy_site::{upload, with_manifest};
 use crate::support::two_sites::{SITES, succeeded_backup};
-use crate::testbed::Testbed;
-use crate::testbed::pxc_objects;
 use crate::testbed::s3_server::{S3Options, S3Server};
+use crate::testbed::{Testbed, pxc_objects};
 
 const NAMESPACE: &str = "copied-sites";
 const ACCESS_KEY: &str = "prefix-only";

@@ -12,13 +12,12 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use crate::testbed::Testbed;
 use crate::testbed::argocd::{ArgoApplyMode, ArgoSyncPolicy, application};
 use crate::testbed::flux::kustomization;
 use crate::testbed::gitea::{FileTree, GiteaRepo};
 use crate::testbed::process::search_path;
 use crate::testbed::wait::wait_until;
-use crate::testbed::{program, pxc_objects};
+use crate::testbed::{Testbed, program, pxc_objects};
 
 /// Runs a script with the real `kubectl` and `leeward`.
 fn run_script(testbed: &Testbed, repository: &GiteaRepo<'_>, script: &str) -> Output {

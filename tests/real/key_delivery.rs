@@ -11,7 +11,6 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
 
-use crate::testbed::Testbed;
 use crate::testbed::gitea::{FileTree, GiteaRepo};
 use crate::testbed::http_client::request;
 use crate::testbed::kubernetes::ControlPlane;
@@ -19,7 +18,7 @@ use crate::testbed::process::{ServerProcess, search_path};
 use crate::testbed::s3_server::{ROOT_SECRET, ROOT_USER, S3Options};
 use crate::testbed::sandbox::free_port;
 use crate::testbed::wait::wait_until;
-use crate::testbed::{program, pxc_objects};
+use crate::testbed::{Testbed, program, pxc_objects};
 
 // One namespace, and a folder of the same name, for each way to manage a Secret.
 const SOPS: &str = "kept-by-sops";

@@ -15,12 +15,11 @@ use crate::support::exit_code::{FOUND, REFUSED, SUCCESS};
 use crate::support::two_sites::{
     CONTEXTS, NO_CONTEXTS, SITES, files, merge_kubeconfigs, succeeded_backup,
 };
-use crate::testbed::Testbed;
 use crate::testbed::flux::FluxControllers;
 use crate::testbed::gitea::GiteaRepo;
 use crate::testbed::kubernetes::ControlPlane;
-use crate::testbed::pxc_objects;
 use crate::testbed::sandbox::Sandbox;
+use crate::testbed::{Testbed, pxc_objects};
 
 struct FluxSite {
     // Dropped first, because it is a client of the API server.

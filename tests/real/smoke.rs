@@ -5,10 +5,9 @@ use std::time::Duration;
 use serde_json::json;
 
 use crate::controllers::config_map_files;
-use crate::testbed::Testbed;
-use crate::testbed::pxc_objects;
 use crate::testbed::s3_server::{Drives, S3Options, wait_for_quorum_loss};
 use crate::testbed::wait::wait_until;
+use crate::testbed::{Testbed, pxc_objects};
 
 pub(crate) fn api_server_accepts_the_crds_and_a_cluster(testbed: &Testbed) {
     let kubernetes = testbed.kubernetes();

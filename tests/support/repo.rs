@@ -12,8 +12,7 @@ use std::sync::Arc;
 use serde_json::Value;
 use tempfile::TempDir;
 
-use crate::support::programs;
-use crate::support::{git, suggestions};
+use crate::support::{git, programs, suggestions};
 
 /// The path of the binary under test.
 pub(crate) const LEEWARD: &str = env!("CARGO_BIN_EXE_leeward");

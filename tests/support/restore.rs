@@ -1,10 +1,10 @@
 //! Restores for tests of `preview`, and its findings about them.
 
 use leeward_core::render::restore::{RestoreManifest, render_restores};
+use leeward_core::render::restore_steps::restore_steps;
 use serde_json::{Value, json};
 
 use crate::support::json::merge_patch;
-use leeward_core::render::restore_steps::restore_steps;
 
 const KIND: &str = "PerconaXtraDBClusterRestore";
 
@@ -72,6 +72,6 @@ pub(crate) fn printed_restore(namespace: &str, binlog_storage: &str) -> String {
         binlog_storage: binlog_storage.to_owned(),
         binlog_note: String::new(),
     };
-    let steps = restore_steps(namespace, "db", None);
+    let steps = restore_steps(namespace, "db", None, None);
     String::from_utf8(render_restores("db", namespace, &[manifest], &steps).unwrap()).unwrap()
 }

@@ -24,7 +24,7 @@ impl FailureKind {
     }
 }
 
-impl_as_str!(FailureKind: Usage "usage", Refused "refused", External "outside");
+impl_as_str!(pub FailureKind: Usage "usage", Refused "refused", External "outside");
 
 /// An error with an exit code and an optional hint.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

@@ -31,10 +31,10 @@
 /// Implements `as_str` for an enum, from the name that reports use for each variant.
 #[macro_export]
 macro_rules! impl_as_str {
-    ($type:ident: $($variant:ident $name:literal),+) => {
+    ($visibility:vis $type:ident: $($variant:ident $name:literal),+) => {
         impl $type {
             /// Returns the name that reports use.
-            pub fn as_str(self) -> &'static str {
+            $visibility fn as_str(self) -> &'static str {
                 match self { $(Self::$variant => $name),+ }
             }
         }

@@ -6,11 +6,10 @@
 
 use super::error::{Result, unsupported};
 use super::json::{self, RoundTrip, key_text};
-use super::key_order;
 use super::node::{Map, Node};
-use super::number;
 use super::resolve::Dialect;
 use super::scalar_form::{ScalarForm, ScalarRole, choose_form, is_printable, preferred_form};
+use super::{key_order, number};
 
 /// Lines are folded at spaces past this column.
 const FOLD_COLUMN: usize = 80;

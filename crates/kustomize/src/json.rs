@@ -9,14 +9,12 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::budget::NodeBudget;
-use super::documents;
 use super::error::{Result, invalid, unsupported};
-use super::folded;
 use super::node::{List, Map, Node, Scalar, Style, Tag};
-use super::number;
 use super::parse::{self, DuplicateKeys};
 use super::resolve::{Dialect, ResolvedScalar, resolve};
 use super::scalar_form::{ScalarForm, ScalarRole, allows_block, choose_form, preferred_form};
+use super::{documents, folded, number};
 
 /// Whether and how kustomize writes a node as YAML before it decodes it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -108,23 +108,21 @@ mod version;
 use std::cell::Cell;
 use std::collections::BTreeSet;
 
+use accumulate::{Accumulated, Accumulator, BuildTarget};
 pub use cache::Cache;
 pub use error::BuildError;
+use error::{Result, invalid, over_limit};
+use field_write::SharedIdSource;
 pub use files::{Entry, Files, Memory, Patched, ReadError};
 pub use id::{Gvk, Id};
-pub use manifest::read_manifest;
-pub use manifest::write_manifest;
+use load::Loader;
+pub use manifest::{read_manifest, write_manifest};
 pub use node::{List, Map, Node, Scalar, Style, Tag};
 pub use object::Object;
 pub use options::{Extent, FILE_BYTES, Limits, Options};
 pub use remote::is_remote;
 pub use restrict::Restrictor;
 pub use version::Version;
-
-use accumulate::{Accumulated, Accumulator, BuildTarget};
-use error::{Result, invalid, over_limit};
-use field_write::SharedIdSource;
-use load::Loader;
 use version::VersionTracker;
 
 /// The result of a build.

@@ -10,7 +10,6 @@ use std::collections::BTreeMap;
 use super::accumulate::{Accumulator, BuildTarget};
 use super::budget::NodeBudget;
 use super::collection::ObjectCollection;
-use super::documents;
 use super::error::{BuildError, Result, invalid, unsupported};
 use super::field_write::set_text;
 use super::json_patch::JsonPatch;
@@ -19,8 +18,8 @@ use super::object::{ENABLED, Object};
 use super::patch_entry::{OPTIONS, PatchEntry};
 use super::resource_file::{self, ParsedResources, parse_resource_text};
 use super::selector::ObjectSelector;
-use super::strategic_merge;
 use super::version::Version;
+use super::{documents, strategic_merge};
 
 /// A patch that is ready to apply. All patches of a kustomization are loaded before the first is
 /// applied.

@@ -9,11 +9,11 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
 use jiff::Timestamp;
+use leeward_core::suggestion::{Subcommand, SuggestedCommand};
 
 use super::CommandOutput;
 use crate::cli::{DemoArgs, Format};
 use crate::state::files::check_empty_folder;
-use leeward_core::suggestion::{Subcommand, SuggestedCommand};
 
 /// Plays the demo. `program` is the leeward executable that it starts for each command.
 pub(super) fn run(

@@ -3,12 +3,12 @@
 use std::path::Path;
 
 use anyhow::Context as _;
+use leeward_adapters::system::process::ExitReason;
+use leeward_core::suggestion::quoted;
 
 use super::transcript::Transcript;
 use super::world::World;
 use crate::commands::SCREEN_END;
-use leeward_core::suggestion::quoted;
-use leeward_adapters::system::process::ExitReason;
 
 const ADVANCE: &str = "leeward advance";
 

@@ -10,10 +10,9 @@ use std::process::Command;
 use std::time::Duration;
 
 use anyhow::Context as _;
-use tempfile::TempDir;
-
-use leeward_core::failure::external;
 use leeward_adapters::system::process::{self, ExitReason};
+use leeward_core::failure::external;
+use tempfile::TempDir;
 
 const TIMEOUT: Duration = Duration::from_mins(5);
 const MAX_OUTPUT_BYTES: u64 = 1024 * 1024;

@@ -6,11 +6,11 @@ use std::path::Path;
 use anyhow::Context as _;
 use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp};
+use leeward_adapters::git::Repository;
+use leeward_adapters::system::atomic_file::{self, WriteMode};
 
 use super::shell::Shell;
-use leeward_adapters::git::Repository;
 use crate::stand_ins::{Forge, PROJECT, PullRequest, Server, Site, Storage, kubeconfig};
-use leeward_adapters::system::atomic_file::{self, WriteMode};
 
 const CONFIG: &str = include_str!("../../../overlays/demo/leeward.yaml");
 const CLUSTER: &str = include_str!("../../../overlays/demo/cluster.yaml");

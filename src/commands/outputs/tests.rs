@@ -1,7 +1,8 @@
 //! Tests the formats of the pipeline files, and that values cannot inject variables or commands.
 
-use super::*;
 use leeward_core::failure::{external, refused};
+
+use super::*;
 
 #[test]
 fn formats_outputs_for_github_and_gitlab() {

@@ -3,10 +3,10 @@
 use std::sync::Arc;
 
 use leeward_adapters::builder::{BuildOutput, Builder};
-use leeward_core::discovery::Root;
-use leeward_kustomize::restrict::Restrictor;
-use leeward_core::model::path::RepoPath;
 use leeward_adapters::threads::memo::Memo;
+use leeward_core::discovery::Root;
+use leeward_core::model::path::RepoPath;
+use leeward_kustomize::restrict::Restrictor;
 
 /// The builds by their source and by the key of their owner's settings.
 pub(super) type BuildCache = Memo<(BuildKey, String), CachedBuild>;

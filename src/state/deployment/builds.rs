@@ -5,16 +5,17 @@
 
 use std::sync::Arc;
 
+use leeward_adapters::builder::{BuildOutput, Builder};
+use leeward_adapters::errors::{borrow_result, with_hint};
+use leeward_core::discovery::{BuildSettings, Controller, Root};
+use leeward_core::failure::{FailureKind, hint_of, kind_of};
+use leeward_core::model::cluster::Cluster;
+use leeward_core::redact::secret_filter;
+use leeward_kustomize::restrict::Restrictor;
+
 use super::build_cache::{BuildKey, CachedBuild};
 use super::roots::{build_cluster_manifests, build_deployed_root};
 use super::{Deployment, read_clusters};
-use leeward_adapters::builder::{BuildOutput, Builder};
-use leeward_core::discovery::{BuildSettings, Controller, Root};
-use leeward_adapters::errors::{borrow_result, with_hint};
-use leeward_core::failure::{FailureKind, hint_of, kind_of};
-use leeward_kustomize::restrict::Restrictor;
-use leeward_core::model::cluster::Cluster;
-use leeward_core::redact::secret_filter;
 
 impl Deployment {
     /// Builds as much of a root as its clusters depend on.

@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::BrokenRoot;
 use leeward_core::failure::{Failure, refused, usage};
 use leeward_core::model::cluster::{Cluster, ClusterId};
 use leeward_core::model::config::Config;
@@ -11,6 +10,8 @@ use leeward_core::model::name::closest_cluster_name;
 use leeward_core::model::selector::Selector;
 use leeward_core::model::target_entry::TargetEntry;
 use leeward_core::suggestion::{ArgumentValue, Flag, Hint, placeholder};
+
+use super::BrokenRoot;
 
 /// The clusters, configuration and incidents at one revision.
 #[derive(Clone)]

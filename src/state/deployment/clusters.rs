@@ -4,15 +4,15 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use anyhow::Context as _;
-
-use super::cluster_set::ClusterSet;
-use super::{BrokenRoot, Deployment, RootResults, cached};
+use leeward_adapters::threads::parallel;
 use leeward_core::discovery::Root;
 use leeward_core::model::cluster::Cluster;
 use leeward_core::model::placement::assign_sites;
 use leeward_core::redact::secret_filter;
+
+use super::cluster_set::ClusterSet;
+use super::{BrokenRoot, Deployment, RootResults, cached};
 use crate::state::unread::UnreadSource;
-use leeward_adapters::threads::parallel;
 
 impl Deployment {
     /// Returns the checked-out branch, if it is at another commit and declares a cluster. It only

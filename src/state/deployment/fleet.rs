@@ -3,14 +3,15 @@
 
 use std::sync::Arc;
 
-use super::{BrokenRoot, BuiltFleet, Deployment, RootResults, cached};
+use leeward_adapters::threads::parallel;
 use leeward_core::discovery::{Inventory, Root};
 use leeward_core::fleet::Fleet;
 use leeward_core::model::cluster::Cluster;
 use leeward_core::model::config::Config;
 use leeward_core::redact::secret_filter;
+
+use super::{BrokenRoot, BuiltFleet, Deployment, RootResults, cached};
 use crate::state::unread::UnreadSource;
-use leeward_adapters::threads::parallel;
 
 /// The clusters of a commit, and the sources whose clusters it lacks.
 pub(crate) struct SurveyedFleet {

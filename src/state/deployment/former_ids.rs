@@ -5,9 +5,7 @@
 
 use std::sync::Arc;
 
-use super::builds::{apply_flux_changes, without_restrictor};
-use super::read_clusters::parse_clusters;
-use super::{Deployment, cached};
+use leeward_adapters::threads::parallel;
 use leeward_core::discovery::{FormerRoot, IncidentFile, Root};
 use leeward_core::model::cluster::{Cluster, ClusterId};
 use leeward_core::model::config::Config;
@@ -15,7 +13,10 @@ use leeward_core::model::former_ids::FormerIds;
 use leeward_core::model::incident::{FoundIncident, Incident};
 use leeward_core::model::path::RepoPath;
 use leeward_core::model::selector::Selector;
-use leeward_adapters::threads::parallel;
+
+use super::builds::{apply_flux_changes, without_restrictor};
+use super::read_clusters::parse_clusters;
+use super::{Deployment, cached};
 
 impl Deployment {
     /// Lets the names in `config` match the former ids of the clusters too.

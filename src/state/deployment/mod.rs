@@ -19,35 +19,33 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, OnceLock};
 
-use super::config::read_committed_config;
-use super::shared_repository::SharedRepository;
 use leeward_adapters::builder::{Builder, list_chart_entries};
+use leeward_adapters::errors::borrow_result;
+use leeward_adapters::git::{Base, Repository, Tree};
+use leeward_adapters::threads::memo::Memo;
+use leeward_adapters::threads::parallel;
 use leeward_core::discovery::{
     self, Deployers, FormerRoot, IncidentFile, IndexedTree, Inventory, LiveApplications, Root,
 };
-use leeward_adapters::errors::borrow_result;
 use leeward_core::fleet::Fleet;
-use leeward_adapters::git::{Base, Repository, Tree};
-use leeward_kustomize::files::Entry;
 use leeward_core::model::config::Config;
 use leeward_core::model::former_ids::FormerIds;
 use leeward_core::model::incident::FoundIncident;
 use leeward_core::model::path::RepoPath;
-use leeward_adapters::threads::memo::Memo;
-use leeward_adapters::threads::parallel;
 use leeward_core::version_check::DeclaredOperator;
-use build_cache::BuildCache;
+use leeward_kustomize::files::Entry;
 
-pub(crate) use builds::apply_flux_changes;
-pub(crate) use builds::may_be_restricted;
-pub(crate) use cluster_set::ClusterSet;
-pub(crate) use cluster_set::select_one_cluster;
-pub(crate) use fleet::{SurveyedFleet, };
+use super::config::read_committed_config;
+use super::shared_repository::SharedRepository;
+use build_cache::BuildCache;
+pub(crate) use builds::{apply_flux_changes, may_be_restricted};
+pub(crate) use cluster_set::{ClusterSet, select_one_cluster};
+pub(crate) use fleet::SurveyedFleet;
 pub(crate) use read_clusters::read_clusters;
 pub(crate) use readers::ReaderIndex;
-pub(crate) use roots::build_manifests;
 pub(crate) use roots::{
-    BrokenRoot, load_root_clusters, render_kustomization, root_mentions, uses_helm_charts,
+    BrokenRoot, build_manifests, load_root_clusters, render_kustomization, root_mentions,
+    uses_helm_charts,
 };
 pub(crate) use unread::RootResults;
 

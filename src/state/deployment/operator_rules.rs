@@ -1,10 +1,11 @@
 //! Chooses the rules of the operator version that runs a cluster.
 
-use super::Deployment;
 use leeward_core::failure::Failure;
 use leeward_core::model::cluster::Cluster;
 use leeward_core::model::config::Config;
 use leeward_core::model::version::{Version, VersionRules};
+
+use super::Deployment;
 
 impl Deployment {
     /// Like [`resolve_operator_rules`], but the operator that this commit deploys takes precedence over

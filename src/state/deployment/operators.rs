@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use super::{DeclaredOperators, Deployment, cached};
 use leeward_core::discovery::{self, Root};
 use leeward_core::integrity::RestoreVersions;
 use leeward_core::model::cluster::ClusterId;
 use leeward_core::model::path::RepoPath;
 use leeward_core::model::version::Version;
 use leeward_core::version_check::{DeclaredOperator, may_declare_operator};
+
+use super::{DeclaredOperators, Deployment, cached};
 
 impl Deployment {
     /// Returns the operator that `root` deploys itself, or that another root deploys to its site.

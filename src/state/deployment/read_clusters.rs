@@ -1,7 +1,6 @@
 //! Reads the database clusters from the output of a build.
 
 use anyhow::Context as _;
-
 use leeward_adapters::builder::{BuildOutput, BuiltObject};
 use leeward_core::discovery::{Inventory, Root};
 use leeward_core::failure::{Failure, refused};

@@ -3,12 +3,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde_json::Value;
-
 use leeward_core::discovery::kustomization::{KUSTOMIZATION_FILE_NAMES, Kustomization};
 use leeward_core::discovery::{PathKind, resolve};
-use leeward_kustomize::files::{Entry, Files};
 use leeward_core::model::path::RepoPath;
+use leeward_kustomize::files::{Entry, Files};
+use serde_json::Value;
 
 /// The reverse dependencies of every path that a kustomization refers to.
 #[derive(Debug, Default)]

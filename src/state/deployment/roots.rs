@@ -3,20 +3,20 @@
 //! A root either has a `kustomization.yaml`, or is a "plain" folder whose manifests are applied as
 //! they are. In this file, a cluster is a `PerconaXtraDBCluster` object.
 
-use memchr::memmem;
-
-use super::read_clusters;
 use leeward_adapters::builder::{BuildOutput, Builder, Extent};
+use leeward_adapters::errors::clone_error;
 use leeward_core::discovery::kustomization::KUSTOMIZATION_FILE_NAMES;
 use leeward_core::discovery::{self, BuildSettings, Root};
-use leeward_adapters::errors::clone_error;
 use leeward_core::failure::{Failure, hint_of, kind_of};
-use leeward_kustomize::files::{Entry, Files};
-use leeward_kustomize::restrict::Restrictor;
 use leeward_core::model::cluster::Cluster;
 use leeward_core::model::path::RepoPath;
 use leeward_core::redact;
 use leeward_core::render::overlay::render_new_kustomization;
+use leeward_kustomize::files::{Entry, Files};
+use leeward_kustomize::restrict::Restrictor;
+use memchr::memmem;
+
+use super::read_clusters;
 use crate::state::changes::{FileChanges, with_changes};
 
 /// A root that cannot be read.

@@ -2,18 +2,19 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{BrokenRoot, Deployment, uses_helm_charts};
 use leeward_adapters::builder::{Builder, Extent};
-use leeward_core::discovery::{Inventory, UnreadableFile};
 use leeward_adapters::errors::to_failure;
+use leeward_core::discovery::{Inventory, UnreadableFile};
 use leeward_core::failure::{Failure, refused};
-use leeward_kustomize::files::{Entry, Files};
-use leeward_kustomize::restrict::Restrictor;
 use leeward_core::model::cluster::ClusterId;
 use leeward_core::model::config::Config;
 use leeward_core::model::name::closest_cluster_name;
 use leeward_core::model::path::RepoPath;
 use leeward_core::model::selector::Selector;
+use leeward_kustomize::files::{Entry, Files};
+use leeward_kustomize::restrict::Restrictor;
+
+use super::{BrokenRoot, Deployment, uses_helm_charts};
 use crate::state::unread::{UnreadReason, UnreadSource};
 
 /// The results of discovering and building the roots of a revision.

@@ -5,16 +5,15 @@
 //! overlay.
 
 use jiff::Timestamp;
-use serde_json::Value;
-use sha2::{Digest as _, Sha256};
-
 use leeward_adapters::git::{ChangeStatus, Commit, Repository, Tree};
-use leeward_kustomize::files::{Entry, Files as _};
 use leeward_core::model::incident::{Action, Incident};
 use leeward_core::model::path::RepoPath;
 use leeward_core::model::yaml;
 use leeward_core::render::json_patch::backup_operations;
 use leeward_core::render::patch::NO_OP_PATH;
+use leeward_kustomize::files::{Entry, Files as _};
+use serde_json::Value;
+use sha2::{Digest as _, Sha256};
 
 /// The files that define the effect of an overlay.
 const CONTENT_FILES: [&str; 2] = ["incident.yaml", "backup-patch.yaml"];

@@ -10,17 +10,17 @@ use std::sync::OnceLock;
 
 use anyhow::Context as _;
 use jiff::Timestamp;
-
-use super::closed::read_removed_ids;
-use super::files::{is_in_overlay_of, read_stage};
-use super::is_overlay_folder;
 use leeward_adapters::git::{Base, ChangeStatus, Commit, Repository, Tree};
-use leeward_kustomize::files::{Entry, Files as _};
 use leeward_core::model::cluster::ClusterId;
 use leeward_core::model::finding::{Finding, ids};
 use leeward_core::model::incident::{Incident, Stage};
 use leeward_core::model::name::IncidentId;
 use leeward_core::model::path::RepoPath;
+use leeward_kustomize::files::{Entry, Files as _};
+
+use super::closed::read_removed_ids;
+use super::files::{is_in_overlay_of, read_stage};
+use super::is_overlay_folder;
 
 /// Returns the name of the branch that proposes a stage of an incident.
 pub(crate) fn branch_name(incident_id: &str, stage: Stage) -> String {

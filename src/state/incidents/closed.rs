@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 
 use jiff::{SignedDuration, Timestamp};
-
-use super::files::INCIDENT_FILE;
 use leeward_adapters::git::{Base, DeletedFile, Repository};
 use leeward_core::model::incident::Incident;
+
+use super::files::INCIDENT_FILE;
 use crate::state::Deployment;
 
 /// How far back the history is searched for removed incidents.

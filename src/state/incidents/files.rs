@@ -4,14 +4,14 @@
 //! An overlay is the folder `<root>/recovery/<incident id>/` with the patch for one cluster. It
 //! takes effect only if the kustomization of `<root>`, the deployed folder, refers to it.
 
+use leeward_adapters::git::Tree;
 use leeward_core::discovery::{self, IncidentFile, kustomization};
 use leeward_core::failure::refused;
-use leeward_adapters::git::Tree;
-use leeward_kustomize::files::{Entry, Files as _};
 use leeward_core::model::incident::{FoundIncident, Incident, Stage};
 use leeward_core::model::path::RepoPath;
 use leeward_core::render::values_edit::EDIT_FILE;
 use leeward_core::suggestion::SuggestedCommand;
+use leeward_kustomize::files::{Entry, Files as _};
 
 pub(super) const INCIDENT_FILE: &str = "incident.yaml";
 

@@ -6,12 +6,13 @@
 
 use std::sync::Arc;
 
-use super::files::{INCIDENT_FILE, parse_stage};
 use leeward_adapters::git::{Base, ChangeStatus, Commit, Repository};
-use leeward_kustomize::files::Files as _;
 use leeward_core::model::incident::{Incident, Stage};
 use leeward_core::model::path::RepoPath;
 use leeward_core::model::yaml::has_same_values;
+use leeward_kustomize::files::Files as _;
+
+use super::files::{INCIDENT_FILE, parse_stage};
 
 /// The history of one overlay on the base branch.
 pub(super) struct OverlayHistory<'a> {

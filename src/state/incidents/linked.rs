@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use leeward_core::lifecycle::BufferLinks;
+
 use super::files::select_overlays;
 use super::{Incidents, read_unmerged_records};
-use leeward_core::lifecycle::BufferLinks;
 
 impl Incidents<'_> {
     /// Returns the ids of the merged or proposed incidents that are linked to the incident `id`.

@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 
 use jiff::Timestamp;
+use leeward_core::model::finding::Finding;
+use leeward_core::model::incident::Action;
+use leeward_core::report::IncidentGitState;
 
 use super::record::{IncidentRecord, RecordKey};
 use super::search::IncidentSearch;
 use super::{Incidents, IncidentsByCluster};
-use leeward_core::model::finding::Finding;
-use leeward_core::model::incident::Action;
-use leeward_core::report::IncidentGitState;
 
 pub(crate) struct IncidentList {
     /// One record for each cluster of each incident, oldest first.

@@ -26,19 +26,16 @@ mod record;
 mod search;
 mod stages;
 
-use super::Deployment;
-use leeward_core::discovery::IncidentFile;
 use leeward_adapters::git::{Base, Repository};
+use leeward_core::discovery::IncidentFile;
 use leeward_core::model::incident::{FoundIncident, Incident};
 
-pub(crate) use bounds::overlay_digest;
-pub(crate) use bounds::{BackupBounds, find_backup_bounds};
-pub(crate) use branches::IncidentBranches;
-pub(crate) use branches::{branch_name, incident_id_of, parse_branch_name};
+use super::Deployment;
+pub(crate) use bounds::{BackupBounds, find_backup_bounds, overlay_digest};
+pub(crate) use branches::{IncidentBranches, branch_name, incident_id_of, parse_branch_name};
 pub(crate) use by_cluster::IncidentsByCluster;
 pub(crate) use closed::{REMOVAL_SEARCH_PERIOD, read_closed_incidents, read_removed_ids};
-pub(crate) use files::is_overlay_folder;
-pub(crate) use files::{file_history_command, read_overlays};
+pub(crate) use files::{file_history_command, is_overlay_folder, read_overlays};
 pub(crate) use list::IncidentList;
 pub(crate) use misplaced_overlay::describe_misplaced;
 pub(crate) use overlays::read_unmerged_records;

@@ -3,10 +3,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::files::read_overlays;
-use super::{IncidentBranches, branch_name};
 use leeward_adapters::git::Commit;
 use leeward_core::model::incident::{FoundIncident, Incident, IncidentCluster, Stage};
+
+use super::files::read_overlays;
+use super::{IncidentBranches, branch_name};
 use crate::state::Deployment;
 
 /// Overlays by the full name of their cluster.

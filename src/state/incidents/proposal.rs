@@ -7,6 +7,17 @@
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry as MapEntry;
 
+use leeward_adapters::git::{Base, ChangeStatus, Commit, Repository, Tree};
+use leeward_core::discovery::IncidentFile;
+use leeward_core::failure::{Failure, refused, usage};
+use leeward_core::lifecycle::{BufferLinks, first_in_chain};
+use leeward_core::model::incident::{FoundIncident, Incident, IncidentCluster, Stage};
+use leeward_core::model::name::IncidentId;
+use leeward_core::plan::repair_command;
+use leeward_core::suggestion::{Flag, Subcommand, SuggestedCommand};
+use leeward_core::verify::{ContainsChange, MergedState, ProposalMerge};
+use leeward_kustomize::files::{Entry, Files as _};
+
 use super::files::{
     INCIDENT_FILE, ensure_readable, find_missing_include, read_stage, select_overlays,
 };
@@ -15,17 +26,7 @@ use super::overlays::IncidentOverlays;
 use super::{
     BackupBounds, IncidentBranches, Incidents, ProposalQuery, branch_name, find_backup_bounds,
 };
-use leeward_core::discovery::IncidentFile;
-use leeward_core::failure::{Failure, refused, usage};
-use leeward_adapters::git::{Base, ChangeStatus, Commit, Repository, Tree};
-use leeward_kustomize::files::{Entry, Files as _};
-use leeward_core::lifecycle::{BufferLinks, first_in_chain};
-use leeward_core::model::incident::{FoundIncident, Incident, IncidentCluster, Stage};
-use leeward_core::model::name::IncidentId;
-use leeward_core::plan::repair_command;
 use crate::state::Deployment;
-use leeward_core::suggestion::{Flag, Subcommand, SuggestedCommand};
-use leeward_core::verify::{ContainsChange, MergedState, ProposalMerge};
 
 pub(crate) struct Proposal {
     pub(crate) base: Base,

@@ -3,15 +3,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::IncidentBranches;
-use leeward_core::failure::{Failure, refused};
 use leeward_adapters::git::{Base, Repository};
+use leeward_core::failure::{Failure, refused};
 use leeward_core::lifecycle::BufferLinks;
 use leeward_core::model::config::Config;
 use leeward_core::model::incident::{FoundIncident, IncidentCluster, Stage};
 use leeward_core::model::name::{closest_cluster_name, closest_name};
+use leeward_core::suggestion::{
+    ArgumentValue, Arguments, Flag, Hint, Subcommand, SuggestedCommand,
+};
+
+use super::IncidentBranches;
 use crate::state::RepositoryOptions;
-use leeward_core::suggestion::{ArgumentValue, Arguments, Flag, Hint, Subcommand, SuggestedCommand};
 
 /// The flags that select a proposal, which is one stage of one incident for one cluster.
 #[derive(Debug, Clone)]

@@ -2,14 +2,14 @@
 //! refines it with the results of builds and with pull requests.
 
 use jiff::{SignedDuration, Timestamp};
-
-use super::branch_name;
-use super::files::INCIDENT_FILE;
 use leeward_adapters::git::Commit;
 use leeward_core::model::incident::{Incident, Stage};
 use leeward_core::model::path::RepoPath;
 use leeward_core::report::IncidentGitState;
 use leeward_core::verify::RemovedIncident;
+
+use super::branch_name;
+use super::files::INCIDENT_FILE;
 
 pub(crate) struct IncidentRecord {
     pub(crate) id: String,

@@ -7,6 +7,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::{SignedDuration, Timestamp};
+use leeward_adapters::git::{Base, ChangeStatus, Repository};
+use leeward_core::discovery::{self, IncidentFile};
+use leeward_core::lifecycle::has_resume_stage;
+use leeward_core::model::finding::Finding;
+use leeward_core::model::incident::{FoundIncident, Incident, Stage};
+use leeward_core::model::path::RepoPath;
+use leeward_core::report::{IncidentGitState, format_duration};
 
 use super::branches::{IncidentBranches, branch_name, incident_id_of};
 use super::closed::list_removed_files;
@@ -15,13 +22,6 @@ use super::history::{OverlayHistory, StageRevert, describe_commit};
 use super::open_branch::OpenBranch;
 use super::record::{IncidentRecord, ProposedBranch, RecordKey};
 use super::{Incidents, describe_misplaced, is_overlay_folder};
-use leeward_core::discovery::{self, IncidentFile};
-use leeward_adapters::git::{Base, ChangeStatus, Repository};
-use leeward_core::lifecycle::has_resume_stage;
-use leeward_core::model::finding::Finding;
-use leeward_core::model::incident::{FoundIncident, Incident, Stage};
-use leeward_core::model::path::RepoPath;
-use leeward_core::report::{IncidentGitState, format_duration};
 use crate::state::Deployment;
 
 /// A branch without a new commit for this long counts as abandoned.

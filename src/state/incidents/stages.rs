@@ -2,11 +2,11 @@
 //! clusters.
 
 use anyhow::Context as _;
+use leeward_core::lifecycle;
+use leeward_core::model::incident::{Incident, Stage};
 
 use super::files::is_in_overlay_of;
 use super::{Incidents, branch_name};
-use leeward_core::lifecycle;
-use leeward_core::model::incident::{Incident, Stage};
 
 pub(crate) struct IncidentStages {
     /// The stages that have an unmerged branch, in chronological order.

@@ -1,15 +1,15 @@
 //! Reads clusters one by one, but lists the Backups of each namespace only once.
 
 use anyhow::Context as _;
-
-use super::LiveCluster;
-use super::cluster_lookup::{cluster_request, not_found_error};
-use leeward_core::failure::external;
 use leeward_adapters::kubernetes::{KubeClient, KubeOptions, ListRequest};
+use leeward_adapters::threads::memo::Memo;
+use leeward_core::failure::external;
 use leeward_core::model::live::{ReadResult, RequestError};
 use leeward_core::model::object::{BACKUP_KIND, PXC_GROUP};
 use leeward_core::model::observed::{ClusterState, NamespaceBackups};
-use leeward_adapters::threads::memo::Memo;
+
+use super::LiveCluster;
+use super::cluster_lookup::{cluster_request, not_found_error};
 
 /// The Backups by context and namespace.
 #[derive(Default)]

@@ -3,16 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::Context as _;
-use serde_json::Value;
-
-use leeward_core::failure::{Failure, external, refused};
 use leeward_adapters::kubernetes::{KubeClient, ListRequest, ReadDetail, ReadRequest};
+use leeward_core::failure::{Failure, external, refused};
 use leeward_core::model::drill::source_of;
 use leeward_core::model::live::{ReadResult, RequestError};
 use leeward_core::model::object::{BACKUP_KIND, ObjectId, PXC_GROUP, PXC_KIND};
 use leeward_core::model::observed::{BackupObject, ClusterState, Meta};
 use leeward_core::model::selector::Selector;
 use leeward_core::suggestion::{Flag, Hint, placeholder};
+use serde_json::Value;
 
 #[derive(Clone)]
 pub(crate) struct NamespacedName {

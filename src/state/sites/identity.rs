@@ -2,13 +2,14 @@
 //!
 //! [`Fleet`] has the rules. This module reads the objects that they need.
 
-use super::cluster_request;
+use leeward_adapters::kubernetes::{KubeClient, KubeOptions, ReadDetail, ReadRequest};
 use leeward_core::failure::Failure;
 use leeward_core::fleet::{Fleet, IdentityMismatch, ServerFacts};
-use leeward_adapters::kubernetes::{KubeClient, KubeOptions, ReadDetail, ReadRequest};
 use leeward_core::model::cluster::ClusterId;
 use leeward_core::model::config::Config;
 use leeward_core::model::observed::ClusterState;
+
+use super::cluster_request;
 
 /// Returns the access to a cluster's API server: its own context in `leeward.yaml`, else the one
 /// that the flags select, else the default in `leeward.yaml`.

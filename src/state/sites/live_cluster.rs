@@ -1,18 +1,18 @@
 //! One cluster as its API server shows it. All commands read its storages through this value, so
 //! that they use the same settings, versions and keys.
 
-use serde_json::Value;
-
-use super::Observation;
+use leeward_adapters::kubernetes::{KubeClient, KubeOptions, ListRequest, ListResult};
 use leeward_core::failure::{Failure, FailureKind};
 use leeward_core::integrity::{RestoreVersions, Unchecked};
-use leeward_adapters::kubernetes::{KubeClient, KubeOptions, ListRequest, ListResult};
 use leeward_core::model::backup::BackupSpec;
 use leeward_core::model::cluster::{Cluster, ClusterId};
 use leeward_core::model::live::ErrorReason;
 use leeward_core::model::object::{PXC_GROUP, RESTORE_KIND};
 use leeward_core::model::observed::{BackupObject, ClusterState};
 use leeward_core::model::version::remove_ignored_token;
+use serde_json::Value;
+
+use super::Observation;
 
 /// A live cluster, which the `Workspace` creates. A part that was not read is empty, and `unchecked` has the reason.
 #[derive(Clone)]

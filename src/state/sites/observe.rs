@@ -3,20 +3,23 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::cluster_lookup::read_with_backups;
-use super::{Connection, access_for, check_identity, cluster_request};
+use leeward_adapters::kubernetes::{KubeOptions, ReadRequest};
+use leeward_adapters::threads::parallel;
 use leeward_core::failure::{Failure, external, hint_of, refused};
 use leeward_core::fleet::{Fleet, context_hint};
-use leeward_adapters::kubernetes::{KubeOptions, ReadRequest};
 use leeward_core::model::cluster::{Cluster, ClusterId, NAMESPACE_HINT};
 use leeward_core::model::config::Config;
 use leeward_core::model::live::{ErrorReason, ReadResult, RequestError};
-use leeward_core::model::observed::{BackupObject, ClusterState, NamespaceBackups, UnprotectedRecords};
+use leeward_core::model::observed::{
+    BackupObject, ClusterState, NamespaceBackups, UnprotectedRecords,
+};
 use leeward_core::model::placement::Placement;
 use leeward_core::model::server_id::SiteId;
-use crate::state::Sites;
 use leeward_core::suggestion::{Flag, Hint, placeholder};
-use leeward_adapters::threads::parallel;
+
+use super::cluster_lookup::read_with_backups;
+use super::{Connection, access_for, check_identity, cluster_request};
+use crate::state::Sites;
 
 /// The live state of several clusters.
 #[derive(Default)]

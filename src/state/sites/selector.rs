@@ -7,19 +7,20 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use super::Connection;
-use super::cluster_lookup::{self, NamespacedName};
 use leeward_adapters::errors::clone_error;
+use leeward_adapters::kubernetes::{KubeClient, KubeOptions};
 use leeward_core::failure::{Failure, refused};
 use leeward_core::fleet::Fleet;
-use leeward_adapters::kubernetes::{KubeClient, KubeOptions};
 use leeward_core::model::cluster::ClusterId;
 use leeward_core::model::name::closest_cluster_name;
 use leeward_core::model::observed::ClusterState;
 use leeward_core::model::selector::Selector;
+use leeward_core::suggestion::{ArgumentValue, Flag, Hint};
+
+use super::Connection;
+use super::cluster_lookup::{self, NamespacedName};
 use crate::state::unread::live_cluster_keys;
 use crate::state::{Sites, sites};
-use leeward_core::suggestion::{ArgumentValue, Flag, Hint};
 
 pub(crate) struct ClusterSelector<'a> {
     pub(crate) sites: &'a Sites,

@@ -5,18 +5,18 @@
 use std::collections::BTreeMap;
 
 use jiff::{SignedDuration, Timestamp};
+use leeward_adapters::forge::{Forge, comment_name};
+use leeward_core::advance::controller::{Deadline, Step};
+use leeward_core::advance::{AdvanceState, Reason};
+use leeward_core::model::finding::ids;
+use leeward_core::model::incident::Stage;
+use leeward_core::report::{ClusterProgress, reminder_comment};
 
 use super::holds::find_open_pull;
 use super::run_log::RunLog;
 use super::snapshot::Snapshot;
 use super::task::{Deadlines, Task};
 use super::test_backups::write_records;
-use leeward_core::advance::controller::{Deadline, Step};
-use leeward_core::advance::{AdvanceState, Reason};
-use leeward_adapters::forge::{Forge, comment_name};
-use leeward_core::model::finding::ids;
-use leeward_core::model::incident::Stage;
-use leeward_core::report::{ClusterProgress, reminder_comment};
 
 const COMMENT_KIND: &str = "reminder";
 

@@ -3,15 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::{SignedDuration, Timestamp};
-
-use super::snapshot::Snapshot;
-use leeward_core::advance::controller::Rejection;
 use leeward_adapters::forge::{Marker, PullRequest, PullRequestState};
+use leeward_core::advance::controller::Rejection;
 use leeward_core::model::cluster::Cluster;
 use leeward_core::model::incident::Stage;
 use leeward_core::model::name::IncidentId;
 use leeward_core::plan::generate_incident_id;
 use leeward_core::report::PullRequestStatus;
+
+use super::snapshot::Snapshot;
 use crate::state::incidents::branch_name;
 use crate::workflow::shared::forges::state_name;
 

@@ -6,18 +6,18 @@
 use std::collections::BTreeMap;
 
 use anyhow::Context as _;
-
-use super::observer::Observer;
-use super::subject::Subject;
-use leeward_core::advance::controller::OpenIncident;
 use leeward_adapters::errors::to_failure;
 use leeward_adapters::git::Base;
+use leeward_core::advance::controller::OpenIncident;
 use leeward_core::model::backup::BackupSpec;
 use leeward_core::model::config::Config;
 use leeward_core::model::finding::Finding;
 use leeward_core::model::incident::{Action, Incident, Stage};
 use leeward_core::plan::destination::{Destination, list_destinations};
 use leeward_core::readiness::unchecked_target;
+
+use super::observer::Observer;
+use super::subject::Subject;
 use crate::state::Deployment;
 use crate::workflow::shared::probes::{DestinationTest, map_by_server};
 

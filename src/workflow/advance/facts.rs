@@ -1,16 +1,17 @@
 //! Reads the facts that the controller asks for, until it can decide for every cluster.
 
-use super::failures::report_error;
-use super::observer::Observer;
-use super::settled_specs::read_settled_specs;
-use super::subject::Subject;
-use super::{destinations, probes, restores, stored_data, targets, verification, workloads};
 use leeward_core::advance::Reason;
 use leeward_core::advance::controller::{
     Commands as _, Decision, Diagnosed, DiagnosisRef, Fact, PullRequests, Request, Run, decide,
 };
 use leeward_core::model::backup::Storage;
 use leeward_core::suggestion::Subcommand;
+
+use super::failures::report_error;
+use super::observer::Observer;
+use super::settled_specs::read_settled_specs;
+use super::subject::Subject;
+use super::{destinations, probes, restores, stored_data, targets, verification, workloads};
 use crate::workflow::diagnose::ClusterDiagnosis;
 use crate::workflow::shared::probes::{map_by_server, partition_by_server};
 

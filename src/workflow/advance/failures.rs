@@ -1,7 +1,7 @@
 //! Turns the failure of another workflow into the state of a cluster.
 
-use leeward_core::advance::{Progress, Reason};
 use leeward_adapters::errors::to_failure;
+use leeward_core::advance::{Progress, Reason};
 use leeward_core::failure::{Failure, FailureKind, external};
 use leeward_core::model::live::RequestError;
 use leeward_core::suggestion::{Hint, SuggestedCommand};

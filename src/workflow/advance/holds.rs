@@ -3,18 +3,19 @@
 
 use std::collections::BTreeMap;
 
-use super::run_log::RunLog;
-use super::snapshot::Snapshot;
-use super::task::Task;
+use leeward_adapters::forge::comment_name;
 use leeward_core::advance::Reason;
 use leeward_core::advance::controller::Review;
-use leeward_adapters::forge::comment_name;
 use leeward_core::model::finding::ids;
 use leeward_core::model::incident::Stage;
 use leeward_core::report::{
     ProposalStatus, PullRequestStatus, failed_destination_comment, hold_comment, obstacle_comment,
     recovery_comment,
 };
+
+use super::run_log::RunLog;
+use super::snapshot::Snapshot;
+use super::task::Task;
 
 pub(super) const COMMENT_KIND: &str = "hold";
 

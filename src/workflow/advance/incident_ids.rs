@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use super::snapshot::Snapshot;
 use leeward_core::advance::controller::{IncidentChoice, NewIncident};
 use leeward_core::plan::generate_incident_id;
+
+use super::snapshot::Snapshot;
 
 pub(super) struct IncidentIds<'a> {
     snapshot: &'a Snapshot<'a>,

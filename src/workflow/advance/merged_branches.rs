@@ -2,13 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use super::run_log::RunLog;
-use super::snapshot::Snapshot;
 use leeward_adapters::forge::Forge;
 use leeward_adapters::git::Remote;
 use leeward_core::lifecycle::Rollout;
 use leeward_core::model::finding::ids;
 use leeward_core::report::{AdvanceStep, StepKind};
+
+use super::run_log::RunLog;
+use super::snapshot::Snapshot;
 use crate::state::incidents::parse_branch_name;
 
 /// After this many failures, the remaining branches wait for the next run. Each failure may have

@@ -58,20 +58,19 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use jiff::Timestamp;
-
-use leeward_core::advance::AdvanceState;
 use leeward_adapters::errors::to_failure;
+use leeward_core::advance::AdvanceState;
 use leeward_core::failure::{FailureKind, kind_of, refused};
 use leeward_core::model::finding::{Finding, ids};
 use leeward_core::report::{AdvanceOutcome, AdvanceReport, FindingReport, StepKind};
+
 use crate::state::Workspace;
 use observer::Observer;
+pub(crate) use request::AdvanceRequest;
 use run_log::RunLog;
 use snapshot::Snapshot;
 use subject::Subject;
 use unmanaged::UnmanagedClusters;
-
-pub(crate) use request::AdvanceRequest;
 
 const FIRST_PAUSE: Duration = Duration::from_secs(2);
 const MAX_PAUSE: Duration = Duration::from_secs(30);

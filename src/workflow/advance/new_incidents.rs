@@ -2,14 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::incident_ids::IncidentIds;
-use super::observer::Observer;
-use super::outcome::Outcome;
-use super::proposal_spec::{ProbedTarget, ProposalSpec, RescueSpec};
-use super::proposals::{self, record_all};
-use super::run_log::RunLog;
-use super::snapshot::Snapshot;
-use super::task::Task;
+use leeward_adapters::s3::S3Location;
 use leeward_core::advance::KeyState;
 use leeward_core::advance::controller::{
     ChosenTarget, DiagnosisRef, IncidentChoice, IncidentPlan, NewIncident, RescueGroup, Review,
@@ -19,8 +12,16 @@ use leeward_core::model::duration::format_time;
 use leeward_core::model::incident::Stage;
 use leeward_core::readiness::TargetObstacle;
 use leeward_core::report::{AdvanceStep, DiagnosisReport, StepKind};
-use leeward_adapters::s3::S3Location;
 use leeward_core::suggestion::{ArgumentValue, Flag, SuggestedCommand};
+
+use super::incident_ids::IncidentIds;
+use super::observer::Observer;
+use super::outcome::Outcome;
+use super::proposal_spec::{ProbedTarget, ProposalSpec, RescueSpec};
+use super::proposals::{self, record_all};
+use super::run_log::RunLog;
+use super::snapshot::Snapshot;
+use super::task::Task;
 use crate::workflow::recovery::ClusterFindings;
 
 /// The clusters of one pull request.

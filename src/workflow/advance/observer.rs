@@ -3,11 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use leeward_core::advance::controller::{DiagnosisRef, ObservedCluster};
+use leeward_core::report::DiagnosisReport;
+
 use super::declined::RejectionReader;
 use super::snapshot::Snapshot;
 use super::subject::Subject;
-use leeward_core::advance::controller::{DiagnosisRef, ObservedCluster};
-use leeward_core::report::DiagnosisReport;
 use crate::state::ProbeCache;
 use crate::workflow::diagnose::SharedReads;
 use crate::workflow::shared::probes::RunClock;

@@ -1,14 +1,15 @@
 //! Closes the failovers that are no longer needed, unless a person has reviewed or edited them.
 
+use leeward_adapters::forge::Marker;
+use leeward_adapters::git::Remote;
+use leeward_core::model::finding::ids;
+use leeward_core::report::{AdvanceStep, StepKind};
+
 use super::holds;
 use super::outcome::Outcome;
 use super::run_log::RunLog;
 use super::snapshot::Snapshot;
 use super::task::Task;
-use leeward_adapters::forge::Marker;
-use leeward_adapters::git::Remote;
-use leeward_core::model::finding::ids;
-use leeward_core::report::{AdvanceStep, StepKind};
 use crate::state::incidents::parse_branch_name;
 
 const REASON: &str = "the storage works again, and each cluster has a new backup";

@@ -3,6 +3,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::Context as _;
+use leeward_adapters::errors::to_failure;
+use leeward_adapters::forge::{Forge, Marker};
+use leeward_adapters::git::{BranchMerge, Remote};
+use leeward_core::advance::Reason;
+use leeward_core::advance::controller::Review;
+use leeward_core::failure::{Failure, FailureKind, refused};
+use leeward_core::model::cluster::Cluster;
+use leeward_core::model::finding::{Finding, ids};
+use leeward_core::model::incident::Stage;
+use leeward_core::model::name::IncidentId;
+use leeward_core::report::{AdvanceStep, FindingReport, PullRequestStatus, StepKind};
 
 use super::failures::standalone_hint;
 use super::holds::{self, Obstacle};
@@ -11,17 +22,6 @@ use super::proposal_spec::ProposalSpec;
 use super::run_log::RunLog;
 use super::snapshot::Snapshot;
 use super::task::Task;
-use leeward_core::advance::Reason;
-use leeward_core::advance::controller::Review;
-use leeward_adapters::errors::to_failure;
-use leeward_core::failure::{Failure, FailureKind, refused};
-use leeward_adapters::forge::{Forge, Marker};
-use leeward_adapters::git::{BranchMerge, Remote};
-use leeward_core::model::cluster::Cluster;
-use leeward_core::model::finding::{Finding, ids};
-use leeward_core::model::incident::Stage;
-use leeward_core::model::name::IncidentId;
-use leeward_core::report::{AdvanceStep, FindingReport, PullRequestStatus, StepKind};
 use crate::state::incidents::{branch_name, parse_branch_name};
 use crate::workflow::propose::{OpenProposal, Replanned};
 use crate::workflow::shared::new_plan::announce_new_plan;

@@ -1,15 +1,16 @@
 //! What an action of a run has achieved for a cluster, and how the report words that.
 
-use super::failures::{complete_hint, report_failure, standalone_hint};
+use leeward_adapters::errors::to_failure;
 use leeward_core::advance::controller::{Rejection, await_approval};
 use leeward_core::advance::{Progress, Reason, buffer_flags};
-use leeward_adapters::errors::to_failure;
 use leeward_core::failure::{Failure, FailureKind};
 use leeward_core::model::finding::{Finding, Level, ids};
 use leeward_core::model::incident::Stage;
 use leeward_core::report::PullRequestStatus;
 use leeward_core::suggestion::{Flag, Hint, SuggestedCommand};
 use leeward_core::verify::Outcome as Verdict;
+
+use super::failures::{complete_hint, report_failure, standalone_hint};
 
 pub(super) const KEY_GONE: &str = "the new key was deleted or disabled on the storage";
 

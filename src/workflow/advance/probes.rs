@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::observer::Observer;
-use crate::state::sites::LiveCluster;
-
 use leeward_core::model::backup::Storage;
 use leeward_core::readiness::Health;
+
+use super::observer::Observer;
+use crate::state::sites::LiveCluster;
 use crate::workflow::shared::integrity::StorageKeys;
 use crate::workflow::shared::probes::{Prober, map_by_server};
 

@@ -1,12 +1,13 @@
 //! Translates a change that is due into a `propose` request, and into the equivalent command.
 
-use super::snapshot::Snapshot;
 use leeward_core::model::cluster::Cluster;
 use leeward_core::model::incident::{Action, Stage};
 use leeward_core::plan::StorageScope;
 use leeward_core::render::overlay::ActivationMethod;
 use leeward_core::report::{DiagnosisFilter, DiagnosisReport};
 use leeward_core::suggestion::{Arguments, Flag, Subcommand, SuggestedCommand};
+
+use super::snapshot::Snapshot;
 use crate::workflow::propose::{PullRequestOptions, PushOptions, publish};
 use crate::workflow::recovery::{
     ClusterFindings, IncidentOptions, KeyOptions, RecoveryFlags, RecoveryOutcome, RecoveryRequest,

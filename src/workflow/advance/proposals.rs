@@ -1,17 +1,18 @@
 //! Opens the pull requests that are due, with `propose`. A cluster whose plan fails or is refused
 //! is left out, so that it does not hold up the others.
 
+use leeward_adapters::errors::to_failure;
+use leeward_core::advance::controller::{Rejection, StageGroup, Step};
+use leeward_core::failure::FailureKind;
+use leeward_core::model::cluster::Cluster;
+use leeward_core::model::finding::ids;
+use leeward_core::report::{AdvanceStep, ClusterReport, PlanReport, PullRequestStatus, StepKind};
+
 use super::outcome::Outcome;
 use super::proposal_spec::ProposalSpec;
 use super::run_log::RunLog;
 use super::snapshot::Snapshot;
 use super::task::Task;
-use leeward_core::advance::controller::{Rejection, StageGroup, Step};
-use leeward_adapters::errors::to_failure;
-use leeward_core::failure::FailureKind;
-use leeward_core::model::cluster::Cluster;
-use leeward_core::model::finding::ids;
-use leeward_core::report::{AdvanceStep, ClusterReport, PlanReport, PullRequestStatus, StepKind};
 use crate::workflow::recovery::RecoveryOutcome;
 use crate::workflow::shared::new_plan::announce_new_plan;
 

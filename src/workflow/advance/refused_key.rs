@@ -1,5 +1,12 @@
 //! Replaces a refused key as `leeward key --pr` does.
 
+use leeward_adapters::errors::to_failure;
+use leeward_core::advance::Reason;
+use leeward_core::advance::controller::{IncidentPlan, OpenIncident};
+use leeward_core::lifecycle::Rollout;
+use leeward_core::model::cluster::{Cluster, ClusterId};
+use leeward_core::suggestion::{Flag, Subcommand};
+
 use super::incident_ids::IncidentIds;
 use super::new_incidents::Group;
 use super::observer::Observer;
@@ -8,12 +15,6 @@ use super::proposals::{record_all, record_outcome};
 use super::run_log::RunLog;
 use super::snapshot::Snapshot;
 use super::task::Task;
-use leeward_core::advance::Reason;
-use leeward_core::advance::controller::{IncidentPlan, OpenIncident};
-use leeward_adapters::errors::to_failure;
-use leeward_core::lifecycle::Rollout;
-use leeward_core::model::cluster::{Cluster, ClusterId};
-use leeward_core::suggestion::{Flag, Subcommand};
 use crate::workflow::keys::{
     KeyAction, KeyHolders, KeyReplacement, KeySettings, RecentChange, RotationOptions,
 };

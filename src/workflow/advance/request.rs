@@ -5,6 +5,7 @@ use std::time::Duration;
 use leeward_adapters::forge::ForgeKind;
 use leeward_adapters::git::Signing;
 use leeward_adapters::kubernetes::KubeOptions;
+
 use crate::state::{BuildOptions, RepositoryOptions};
 
 /// Settings that are `None` or empty come from `leeward.yaml`.

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use super::observer::Observer;
 use leeward_adapters::errors::to_failure;
-use leeward_core::model::observed::RestoreObject;
 use leeward_adapters::threads::parallel;
+use leeward_core::model::observed::RestoreObject;
+
+use super::observer::Observer;
 
 /// `clusters` has the positions of the clusters.
 pub(super) fn list_restores(observer: &mut Observer<'_>, clusters: Vec<usize>) {

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use leeward_core::advance::controller::Unchecked;
 use leeward_adapters::errors::to_failure;
+use leeward_core::advance::controller::Unchecked;
 use leeward_core::model::finding::Finding;
 use leeward_core::report::{AdvanceStep, ClusterProtection, FindingReport};
 

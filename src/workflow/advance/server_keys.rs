@@ -2,24 +2,25 @@
 
 use std::collections::BTreeMap;
 
+use leeward_adapters::errors::to_failure;
+use leeward_adapters::git::Remote;
+use leeward_core::advance::Reason;
+use leeward_core::advance::controller::OpenIncident;
+use leeward_core::failure::{Failure, FailureKind, refused};
+use leeward_core::keys::ProposedKeyState;
+use leeward_core::lifecycle::Rollout;
+use leeward_core::model::finding::{Finding, ids};
+use leeward_core::readiness::Health;
+use leeward_core::report::FindingReport;
+use leeward_core::suggestion::Subcommand;
+
 use super::holds::{self, Obstacle};
 use super::observer::Observer;
 use super::outcome::{KEY_GONE, Outcome};
 use super::run_log::RunLog;
 use super::snapshot::Snapshot;
 use super::task::Task;
-use leeward_core::advance::Reason;
-use leeward_core::advance::controller::OpenIncident;
-use leeward_adapters::errors::to_failure;
-use leeward_core::failure::{Failure, FailureKind, refused};
-use leeward_adapters::git::Remote;
-use leeward_core::keys::ProposedKeyState;
-use leeward_core::lifecycle::Rollout;
-use leeward_core::model::finding::{Finding, ids};
-use leeward_core::readiness::Health;
-use leeward_core::report::FindingReport;
 use crate::state::sites::access_for;
-use leeward_core::suggestion::Subcommand;
 use crate::workflow::keys::OwnedKeys;
 
 /// Changes the result of each task whose pull request would deliver a key that no longer works.

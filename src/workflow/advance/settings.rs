@@ -1,12 +1,13 @@
 //! Reads the settings of a run, and reports mistakes in them while there is no outage yet.
 
-use super::{AdvanceRequest, RunLog};
 use leeward_adapters::errors::to_external_failure;
-use leeward_core::failure::{Failure, refused};
 use leeward_adapters::forge::{Forge, ForgeKind};
 use leeward_adapters::git::{Remote, Repository, Tree};
+use leeward_core::failure::{Failure, refused};
 use leeward_core::model::finding::{Finding, ids};
 use leeward_core::report::FindingReport;
+
+use super::{AdvanceRequest, RunLog};
 use crate::state::config::{read_committed_config, uncommitted_config};
 use crate::state::unread::{UnreadReason, UnreadSource};
 use crate::workflow::shared::broken_roots::build_hint;

@@ -2,11 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use super::snapshot::Snapshot;
-use leeward_core::advance::MAX_ROLLOUT_TIME;
 use leeward_adapters::git::Commit;
+use leeward_core::advance::MAX_ROLLOUT_TIME;
 use leeward_core::model::backup::BackupSpec;
 use leeward_core::model::cluster::{Cluster, ClusterId};
+
+use super::snapshot::Snapshot;
 
 /// The most commits that are built to find a change that was reverted.
 const MAX_RECENT_COMMITS: usize = 10;

@@ -5,27 +5,27 @@ use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
-
-use super::settings::{check_config, connect_forge, warn_unread};
-use super::{AdvanceRequest, RunLog};
-use leeward_core::advance::controller::OpenIncident;
-use leeward_core::failure::{Failure, FailureKind, refused};
-use leeward_core::fleet::Fleet;
 use leeward_adapters::forge::{Forge, ForgeKind};
 use leeward_adapters::git::{Base, Remote, Repository};
 use leeward_adapters::kubernetes::KubeOptions;
+use leeward_core::advance::controller::OpenIncident;
+use leeward_core::failure::{Failure, FailureKind, refused};
+use leeward_core::fleet::Fleet;
 use leeward_core::model::cluster::{Cluster, ClusterId};
 use leeward_core::model::config::Config;
 use leeward_core::model::finding::{Finding, ids};
 use leeward_core::model::observed::UnprotectedRecords;
 use leeward_core::model::placement::Placement;
 use leeward_core::report::FindingReport;
+use leeward_core::suggestion::{Flag, Hint, placeholder};
+
+use super::settings::{check_config, connect_forge, warn_unread};
+use super::{AdvanceRequest, RunLog};
 use crate::state::incidents::{incident_id_of, read_removed_ids};
 use crate::state::settings::Settings;
 use crate::state::sites::{Observation, Unobserved, access_for};
 use crate::state::unread::UnreadSource;
 use crate::state::{RepositoryOptions, Workspace};
-use leeward_core::suggestion::{Flag, Hint, placeholder};
 use crate::workflow::status::{IncidentFilter, IncidentReview, PullRequestLookup};
 
 pub(super) struct Snapshot<'a> {

@@ -3,15 +3,14 @@
 use std::time::{Duration, Instant};
 
 use jiff::Timestamp;
-
-use super::observer::Observer;
-use crate::state::sites::ClusterStorages;
-
-use leeward_core::advance::controller::{Presence, StoredData};
 use leeward_adapters::errors::to_failure;
+use leeward_core::advance::controller::{Presence, StoredData};
 use leeward_core::integrity::Unchecked;
 use leeward_core::model::live::ErrorReason;
 use leeward_core::readiness::{ExpectedActivity, UploadSample, check_uploads};
+
+use super::observer::Observer;
+use crate::state::sites::ClusterStorages;
 use crate::workflow::shared::integrity::{BackupChecker, CheckOptions, StorageKeys};
 use crate::workflow::shared::probes::map_by_server;
 

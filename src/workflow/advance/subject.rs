@@ -2,19 +2,22 @@
 
 use std::collections::BTreeMap;
 
-use super::failures::complete_hint;
-use super::snapshot::{NotRead, Snapshot};
-use leeward_core::advance::controller::{ClusterObjects, Commands, Facts, ObservedCluster, UnreadCluster};
-use leeward_core::advance::{Progress, Reason};
 use leeward_adapters::kubernetes::KubeOptions;
+use leeward_core::advance::controller::{
+    ClusterObjects, Commands, Facts, ObservedCluster, UnreadCluster,
+};
+use leeward_core::advance::{Progress, Reason};
 use leeward_core::model::cluster::{Cluster, ClusterId};
 use leeward_core::model::incident::Stage;
 use leeward_core::model::observed::BackupObject;
 use leeward_core::model::placement::Placement;
 use leeward_core::model::server_id::SiteId;
+use leeward_core::suggestion::{Arguments, Flag, Subcommand, SuggestedCommand};
+
+use super::failures::complete_hint;
+use super::snapshot::{NotRead, Snapshot};
 use crate::state::Declared;
 use crate::state::sites::LiveCluster;
-use leeward_core::suggestion::{Arguments, Flag, Subcommand, SuggestedCommand};
 use crate::workflow::recovery::WatchedCluster;
 
 pub(super) struct Subject<'a> {

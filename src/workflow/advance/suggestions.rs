@@ -1,12 +1,13 @@
 //! The commands with which a person takes or inspects a single step.
 
-use super::snapshot::Snapshot;
 use leeward_adapters::forge::ForgeKind;
 use leeward_adapters::kubernetes::KubeOptions;
 use leeward_core::model::cluster::{Cluster, ClusterId};
 use leeward_core::model::incident::{Incident, Stage};
 use leeward_core::next_step::{Invocation, Keys, Proposal, Step, Verification};
 use leeward_core::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand, placeholder};
+
+use super::snapshot::Snapshot;
 use crate::workflow::keys::has_same_key_source;
 
 impl Snapshot<'_> {

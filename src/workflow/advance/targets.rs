@@ -2,10 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use super::failures::{report_error, report_failure};
-use super::observer::Observer;
-use super::proposal_spec::ProposalSpec;
-use super::subject::Subject;
 use leeward_core::advance::controller::{Commands as _, TargetQuery, Targets};
 use leeward_core::failure::refused;
 use leeward_core::model::backup::Storage;
@@ -13,6 +9,11 @@ use leeward_core::model::finding::Finding;
 use leeward_core::plan::destination::Destination;
 use leeward_core::readiness::{OutageRehearsal, check_target_choice, worst_target_result};
 use leeward_core::suggestion::Subcommand;
+
+use super::failures::{report_error, report_failure};
+use super::observer::Observer;
+use super::proposal_spec::ProposalSpec;
+use super::subject::Subject;
 use crate::workflow::recovery::{ServerFailure, ServerFailures, rehearse_failures};
 use crate::workflow::shared::probes::{DestinationTest, map_by_server};
 

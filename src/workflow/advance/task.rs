@@ -3,10 +3,6 @@
 use std::cell::LazyCell;
 use std::collections::BTreeMap;
 
-use super::outcome::Outcome;
-use super::run_log::RunLog;
-use super::snapshot::Snapshot;
-use super::subject::Subject;
 use leeward_core::advance::controller::{
     Deadline, Decision, NewBackup, OpenIncident, ProbeRecord, Review, Step,
 };
@@ -14,6 +10,11 @@ use leeward_core::advance::{Progress, Reason};
 use leeward_core::model::cluster::{Cluster, ClusterId};
 use leeward_core::report::{ClusterProgress, ClusterProtection, PullRequestStatus};
 use leeward_core::suggestion::SuggestedCommand;
+
+use super::outcome::Outcome;
+use super::run_log::RunLog;
+use super::snapshot::Snapshot;
+use super::subject::Subject;
 
 pub(super) type Deadlines<'a> = BTreeMap<&'a ClusterId, Deadline>;
 

@@ -2,6 +2,18 @@
 
 use std::collections::BTreeMap;
 
+use leeward_adapters::kubernetes::CreateOutcome;
+use leeward_core::advance::Reason;
+use leeward_core::advance::controller::{
+    Commands as _, NewBackup, OpenIncident, ProbeRecord, Step,
+};
+use leeward_core::failure::external;
+use leeward_core::model::incident::Stage;
+use leeward_core::model::object::{BACKUP_KIND, ObjectId, PXC_GROUP};
+use leeward_core::report::{AdvanceStep, StepKind, VerdictReport, abbreviate_list};
+use leeward_core::suggestion::{Flag, Subcommand, SuggestedCommand};
+use leeward_core::verify::{ProofCriteria, TestBackup};
+
 use super::failures::{complete_hint, request_failure};
 use super::outcome::Outcome;
 use super::run_log::RunLog;
@@ -9,15 +21,6 @@ use super::snapshot::Snapshot;
 use super::subject::Subject;
 use super::task::Task;
 use super::verification::run_verify;
-use leeward_core::advance::Reason;
-use leeward_core::advance::controller::{Commands as _, NewBackup, OpenIncident, ProbeRecord, Step};
-use leeward_core::failure::external;
-use leeward_adapters::kubernetes::CreateOutcome;
-use leeward_core::model::incident::Stage;
-use leeward_core::model::object::{BACKUP_KIND, ObjectId, PXC_GROUP};
-use leeward_core::report::{AdvanceStep, StepKind, VerdictReport, abbreviate_list};
-use leeward_core::suggestion::{Flag, Subcommand, SuggestedCommand};
-use leeward_core::verify::{ProofCriteria, TestBackup};
 use crate::workflow::verify::BackupSelection;
 
 pub(super) fn start_all(snapshot: &Snapshot<'_>, tasks: &mut [Task<'_>], log: &mut RunLog) {
@@ -127,7 +130,7 @@ fn create(
             .operator_rules(None, snapshot.config(), cluster)?,
     };
 
-    let (id, manifest) = test.manifest_after(&backup.name, &subject.expect_live().backups);
+    let (id, manifest) = test.manifest(&backup.name, &subject.expect_live().backups);
     let client = snapshot.workspace.sites().connect(&subject.access)?;
     let outcome = client.create(&id, &manifest).map_err(request_failure)?;
     Ok(matches!(outcome, CreateOutcome::Created(_)))

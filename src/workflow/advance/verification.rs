@@ -3,19 +3,19 @@
 use std::collections::BTreeMap;
 
 use jiff::Timestamp;
+use leeward_adapters::git::ChangeStatus;
+use leeward_core::advance::controller::{Commands as _, OpenIncident, Verification};
+use leeward_core::failure::Failure;
+use leeward_core::model::incident::IncidentCluster;
+use leeward_core::report::VerdictReport;
+use leeward_core::verify::{ProofCriteria, Verdict};
+use leeward_kustomize::files::Files as _;
 
 use super::failures::report_error;
 use super::observer::Observer;
 use super::snapshot::Snapshot;
 use super::subject::Subject;
-use leeward_core::advance::controller::{Commands as _, OpenIncident, Verification};
-use leeward_core::failure::Failure;
-use leeward_adapters::git::ChangeStatus;
-use leeward_kustomize::files::Files as _;
-use leeward_core::model::incident::IncidentCluster;
-use leeward_core::report::VerdictReport;
 use crate::state::incidents::find_backup_bounds;
-use leeward_core::verify::{ProofCriteria, Verdict};
 use crate::workflow::verify::{BackupSelection, MergedStageCheck};
 
 /// Judges merged stages by the Backups that exist. Each request has the position of a cluster, and the

@@ -2,18 +2,18 @@
 
 use std::collections::BTreeMap;
 
+use leeward_adapters::errors::to_failure;
+use leeward_adapters::kubernetes::{ReadDetail, ReadRequest};
+use leeward_adapters::threads::parallel;
+use leeward_core::model::live::ReadResult;
+use leeward_core::model::object::ObjectId;
+use leeward_core::model::observed::JobState;
 use serde_json::Value;
 
 use super::observer::Observer;
 use super::subject::Subject;
-use leeward_adapters::errors::to_failure;
-use leeward_adapters::kubernetes::{ReadDetail, ReadRequest};
-use leeward_core::model::live::ReadResult;
-use leeward_core::model::object::ObjectId;
-use leeward_core::model::observed::JobState;
 use crate::state::Sites;
 use crate::state::sites::LiveCluster;
-use leeward_adapters::threads::parallel;
 
 /// `clusters` has the positions of the clusters.
 pub(super) fn count_failed_pods(observer: &mut Observer<'_>, clusters: &[usize]) {

@@ -3,16 +3,16 @@
 use std::collections::BTreeSet;
 
 use jiff::Timestamp;
+use leeward_core::failure::{Failure, external};
+use leeward_core::report::{BackupsList, ClusterBackups};
+use leeward_core::suggestion::{Flag, Subcommand, SuggestedCommand};
 
 use super::{
     BackupsOutcome, BackupsRequest, SharedReads, UnknownStorage, check_storage_names,
     report_cluster,
 };
-use leeward_core::failure::{Failure, external};
-use leeward_core::report::{BackupsList, ClusterBackups};
 use crate::state::Workspace;
 use crate::state::sites::{AllClusters, Visited};
-use leeward_core::suggestion::{Flag, Subcommand, SuggestedCommand};
 
 pub(crate) enum AllOutcome {
     /// There is only one cluster.

@@ -8,8 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use jiff::Timestamp;
-
-use super::BackupsRequest;
+use leeward_adapters::s3::{AddressingStyle, S3Location, TlsTrust, UnsupportedStorage};
 use leeward_core::backups::{RetainedBackup, list_variable_checks};
 use leeward_core::failure::refused;
 use leeward_core::model::backup::{BackupSpec, Storage};
@@ -21,13 +20,14 @@ use leeward_core::model::target::{SecretKeyRef, parse_prefix};
 use leeward_core::redact::Resolved;
 use leeward_core::render::copy::{
     BackupCopy, BinlogCopy, CopyRestore, CopyScript, Destination, Destinations, RcloneRemote,
-    RestoreOptions, RestoreSource, ScriptSite, render_copy_restore_on_site,
-    render_copy_script_with, render_gap_condition, render_pitr_section,
+    RestoreOptions, RestoreSource, ScriptSite, render_copy_restore, render_copy_script,
+    render_gap_condition, render_pitr_section,
 };
-use leeward_adapters::s3::{AddressingStyle, S3Location, TlsTrust, UnsupportedStorage};
-use crate::state::sites::ConnectedCluster;
 use leeward_core::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand, placeholder};
 use leeward_core::verify::BackupDestination;
+
+use super::BackupsRequest;
+use crate::state::sites::ConnectedCluster;
 
 struct CopyPlanner<'a> {
     namespace: &'a str,
@@ -174,7 +174,7 @@ pub(super) fn render_script(
         comparisons,
         local_remotes,
     };
-    render_copy_script_with(copies, &site)
+    render_copy_script(copies, &site)
 }
 
 /// Returns whether the collector is configured to write in or below `folder` on `endpoint`. It
@@ -326,7 +326,7 @@ impl CopyPlanner<'_> {
                 options: &options,
             };
             let context = Some(self.script.context.as_str()).filter(|name| !name.is_empty());
-            render_copy_restore_on_site(&restore, context)
+            render_copy_restore(&restore, context)
         })?;
 
         self.script.backups.push(BackupCopy {

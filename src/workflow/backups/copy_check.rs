@@ -6,12 +6,13 @@
 
 use std::ops::ControlFlow;
 
+use leeward_adapters::s3::ListQuery;
 use leeward_core::backups::RetainedBackup;
 use leeward_core::integrity::{Restorability, binlog_key_prefix};
 use leeward_core::model::backup::Storage;
 use leeward_core::model::live::RequestError;
 use leeward_core::render::copy::{ContinuingBinlogs, CopyScript, listing_digest};
-use leeward_adapters::s3::ListQuery;
+
 use crate::state::sites::ClusterStorages;
 use crate::workflow::shared::integrity::BackupChecker;
 

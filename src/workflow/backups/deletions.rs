@@ -3,17 +3,17 @@
 use std::path::absolute;
 
 use jiff::Timestamp;
-
-use super::BackupsRequest;
-use leeward_core::backups::{DeletionPlan, IncidentFacts};
 use leeward_adapters::kubernetes::KubeOptions;
+use leeward_core::backups::{DeletionPlan, IncidentFacts};
 use leeward_core::model::cluster::ClusterId;
 use leeward_core::render::deletion::DeletionScript;
 use leeward_core::report::DeletionsReport;
+use leeward_core::suggestion::{Flag, Subcommand, SuggestedCommand};
+
+use super::BackupsRequest;
 use crate::state::incidents::read_closed_incidents;
 use crate::state::sites::{ConnectedCluster, LiveCluster};
 use crate::state::{Deployment, RepositoryOptions, Workspace};
-use leeward_core::suggestion::{Flag, Subcommand, SuggestedCommand};
 use crate::workflow::shared::deletions::{BinlogFolder, DeletionReader};
 use crate::workflow::shared::integrity::BackupChecker;
 

@@ -5,15 +5,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde_json::Value;
-
 use leeward_core::backups::RetainedBackup;
 use leeward_core::failure::{Failure, usage};
 use leeward_core::model::backup::{BackupSpec, Storage};
 use leeward_core::model::location::{Endpoint, canonical_endpoint};
+use leeward_core::model::raw_url::RawUrl;
 use leeward_core::render::copy::{CopyScript, RcloneRemote};
 use leeward_core::suggestion::{Flag, Hint, placeholder};
-use leeward_core::model::raw_url::RawUrl;
+use serde_json::Value;
 
 /// The local address for each server, which is `host:port` as pods see it.
 pub(super) struct LocalEndpoints(BTreeMap<String, Endpoint>);

@@ -17,7 +17,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use jiff::Timestamp;
-
 use leeward_core::backups::{RetainedBackup, list_retained};
 use leeward_core::failure::{Failure, external, refused};
 use leeward_core::integrity::StoredBackup;
@@ -26,15 +25,15 @@ use leeward_core::model::live::RequestError;
 use leeward_core::model::name::closest_name;
 use leeward_core::model::observed::BackupObject;
 use leeward_core::report::{BackupsReport, RetainedBackupReport, StorageSummary};
-use crate::state::Workspace;
-use crate::state::sites::{BackupCache, ClusterStorages, ConnectedCluster, LiveCluster};
 use leeward_core::suggestion::{ArgumentValue, Flag, Hint, Subcommand, SuggestedCommand};
 use leeward_core::verify::BackupDestination;
+
+use crate::state::Workspace;
+use crate::state::sites::{BackupCache, ClusterStorages, ConnectedCluster, LiveCluster};
 use crate::workflow::shared::integrity::{BackupChecker, CheckOptions, StorageKeys};
+pub(crate) use all::{AllOutcome, run_all};
 use deletions::Deletions;
 use local_endpoints::LocalEndpoints;
-
-pub(crate) use all::{AllOutcome, run_all};
 pub(crate) use request::BackupsRequest;
 
 pub(crate) struct BackupsOutcome {
@@ -179,7 +178,7 @@ fn report_cluster(
             .iter()
             .map(|entry| {
                 let bytes = sizes.bytes.get(&entry.backup.meta.name).copied();
-                RetainedBackupReport::reviewed(entry, bytes, plan.verdict_of(&entry.backup))
+                RetainedBackupReport::new(entry, bytes, plan.verdict_of(&entry.backup))
                     .with_volume(&entry.backup, spec)
             })
             .collect::<anyhow::Result<_>>()?,

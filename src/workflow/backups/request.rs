@@ -1,6 +1,7 @@
 //! The input of `leeward backups` without `--verify`.
 
 use leeward_adapters::kubernetes::KubeOptions;
+
 use crate::state::RepositoryOptions;
 
 #[derive(Clone)]

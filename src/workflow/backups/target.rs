@@ -1,7 +1,6 @@
 //! Resolves the destination of `--copy-to`: a storage of the cluster, or else a target in
 //! `leeward.yaml`.
 
-use super::copy::join_bucket;
 use leeward_core::failure::{Failure, refused};
 use leeward_core::model::backup::{BackupSpec, Storage};
 use leeward_core::model::config::Config;
@@ -9,9 +8,11 @@ use leeward_core::model::name::closest_name;
 use leeward_core::model::selector::Selector;
 use leeward_core::model::target::Target;
 use leeward_core::model::target_entry::{TargetEntry, TargetSyntax};
+use leeward_core::suggestion::{ArgumentValue, Flag, Hint, placeholder};
+
+use super::copy::join_bucket;
 use crate::state::Workspace;
 use crate::state::sites::ConnectedCluster;
-use leeward_core::suggestion::{ArgumentValue, Flag, Hint, placeholder};
 
 /// Returns the storage that `--copy-to` names.
 ///

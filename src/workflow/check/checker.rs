@@ -3,16 +3,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::CheckRequest;
-use super::versions::SiteVersions;
 use leeward_adapters::kubernetes::{KubeOptions, is_in_pod};
+use leeward_adapters::threads::memo::Memo;
 use leeward_core::model::cluster::ClusterId;
 use leeward_core::model::server_id::SiteId;
 use leeward_core::readiness::{CheckResult, check_site_token};
+use leeward_core::suggestion::{Flag, Hint, Subcommand, SuggestedCommand};
+
+use super::CheckRequest;
+use super::versions::SiteVersions;
 use crate::state::Workspace;
 use crate::state::sites::LiveCluster;
-use leeward_core::suggestion::{Flag, Hint, Subcommand, SuggestedCommand};
-use leeward_adapters::threads::memo::Memo;
 use crate::workflow::recovery::Rehearsal;
 use crate::workflow::shared::integrity::StorageKeys;
 use crate::workflow::shared::probes::{Prober, RunClock};

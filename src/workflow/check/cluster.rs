@@ -1,21 +1,21 @@
 //! Connects to the site of one cluster, and checks whether the cluster can be restored and whether
 //! it could fail over. Both results go into its entry of the report.
 
+use leeward_core::integrity::{RestoreVersions, Unchecked};
+use leeward_core::model::live::ErrorReason;
+use leeward_core::model::version::VersionRules;
+use leeward_core::preview::restore::RestoreEvidence;
+use leeward_core::readiness::{
+    CheckKind, RestoreRehearsal, check_paused_binlogs, judge_spelling, warn_missing_zone_files,
+};
+use leeward_core::report::{ClusterIdentity, ClusterReadiness, FindingReport, IncidentSummary};
+
 use super::checker::Checker;
 use super::failover::FailoverCheck;
 use super::read_cluster::ReadCluster;
 use super::restore_rehearsal::rehearse_live;
 use super::versions::Operator;
 use super::{restore, warnings};
-use leeward_core::integrity::{RestoreVersions, Unchecked};
-use leeward_core::model::live::ErrorReason;
-use leeward_core::model::version::VersionRules;
-use leeward_core::preview::restore::RestoreEvidence;
-use leeward_core::readiness::{
-    CheckKind, RestoreRehearsal, check_paused_binlogs, judge_spelling_with_crds,
-    warn_missing_zone_files,
-};
-use leeward_core::report::{ClusterIdentity, ClusterReadiness, FindingReport, IncidentSummary};
 use crate::state::Declared;
 use crate::state::sites::access_for;
 use crate::workflow::recovery::RehearsedCluster;
@@ -54,11 +54,7 @@ impl Checker<'_> {
             let evidence = RestoreEvidence::from_git(operator.version);
             restore.add(RestoreRehearsal::from_git(cluster, None).judge(&evidence));
         }
-        restore.add(judge_spelling_with_crds(
-            cluster,
-            operator.version,
-            &operator.crds,
-        ));
+        restore.add(judge_spelling(cluster, operator.version, &operator.crds));
 
         let mut warnings = restore.warnings;
         warnings.extend(warnings::collect(

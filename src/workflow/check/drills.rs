@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::checker::Checker;
 use leeward_adapters::errors::to_external_failure;
-use leeward_core::failure::Failure;
 use leeward_adapters::kubernetes::{KubeOptions, ReadDetail, ReadRequest};
+use leeward_adapters::threads::parallel;
+use leeward_core::failure::Failure;
 use leeward_core::model::cluster::ClusterId;
 use leeward_core::model::drill::{CLAIM_NAME, DrillRecords, NAME};
 use leeward_core::model::drill_settings::DrillSettings;
@@ -14,7 +14,8 @@ use leeward_core::model::object::{ObjectId, PXC_GROUP, PXC_KIND};
 use leeward_core::model::observed::Meta;
 use leeward_core::readiness::{DrillAssessment, DrillStanding, SiteDrills};
 use leeward_core::report::{ClusterDrills, ClusterIdentity, ClusterReadiness};
-use leeward_adapters::threads::parallel;
+
+use super::checker::Checker;
 
 /// By context. `None` is the site that leeward runs in.
 type DrillSites<'a> = BTreeMap<Option<String>, SiteDrills<'a>>;

@@ -1,18 +1,18 @@
 //! Answers whether a cluster could fail over now: judges its rehearsals, and tests their targets.
 
 use jiff::civil::Date;
-
-use super::checker::Checker;
-use super::read_cluster::ReadCluster;
+use leeward_adapters::s3::TlsTrust;
 use leeward_core::integrity::Unchecked;
 use leeward_core::model::backup::Storage;
 use leeward_core::readiness::{
     CheckKind, CheckResult, KeyExpiry, OutageRehearsal, ProvenRecovery, Readiness,
-    check_certificate, check_key_expiry, check_missing_target_in, check_source,
-    check_storage_class, check_target_choice, check_write, discount_service_probe,
+    check_certificate, check_key_expiry, check_missing_target, check_source, check_storage_class,
+    check_target_choice, check_write, discount_service_probe,
 };
-use leeward_adapters::s3::TlsTrust;
 use leeward_core::suggestion::{Flag, Hint};
+
+use super::checker::Checker;
+use super::read_cluster::ReadCluster;
 use crate::workflow::recovery::RehearsedCluster;
 use crate::workflow::shared::probes::{ProbedStorage, SECRET_ACCESS_HINT, report_unsent_probe};
 
@@ -48,7 +48,7 @@ impl FailoverCheck<'_> {
         let mut results: Vec<CheckResult> = storages_without_target
             .iter()
             .map(|name| {
-                check_missing_target_in(namespace, spec, &spec.storages[name], !outages.is_empty())
+                check_missing_target(namespace, spec, &spec.storages[name], !outages.is_empty())
             })
             .map(|result| self.explain_missing_target(result))
             .collect();

@@ -2,15 +2,15 @@
 //! its token expires.
 
 use jiff::Timestamp;
-
-use super::CheckRequest;
 use leeward_adapters::errors::to_failure;
-use leeward_core::failure::Failure;
 use leeward_adapters::forge::{Forge, PullRequestPermission};
 use leeward_adapters::git::{PROBE_BRANCH, PushProbe, PushRejection, Remote, Repository};
+use leeward_core::failure::Failure;
 use leeward_core::readiness::{CheckKind, CheckResult, check_forge_token};
-use crate::state::settings::Settings;
 use leeward_core::suggestion::{Arguments, Flag, Hint};
+
+use super::CheckRequest;
+use crate::state::settings::Settings;
 use crate::workflow::shared::forges;
 
 const SIGNING_HINT: &str = "the jobs of `advance` and `check` need `commit.gpgsign`, and a \
@@ -157,8 +157,9 @@ fn connect<'a>(
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use leeward_core::readiness::Readiness;
+
+    use super::*;
 
     #[test]
     fn a_denied_push_is_a_problem_unless_advance_may_have_other_rights() {

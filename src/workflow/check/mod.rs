@@ -27,13 +27,12 @@ mod versions;
 mod warnings;
 
 use jiff::Timestamp;
-
 use leeward_core::report::{CheckReport, FindingReport, ReadinessReport};
+
 use crate::state::Workspace;
 use crate::workflow::recovery::{RehearsedCluster, rehearse};
 use crate::workflow::shared::probes::{RunClock, map_by_server};
 use checker::Checker;
-
 pub(crate) use request::CheckRequest;
 
 pub(crate) fn run(request: &CheckRequest, now: Timestamp) -> anyhow::Result<CheckReport> {

@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Context as _, bail, ensure};
-
-use super::checker::{Checker, KeyResults};
 use leeward_adapters::errors::{borrow_result, to_failure};
 use leeward_adapters::git::Signing;
 use leeward_adapters::kubernetes::KubeOptions;
 use leeward_core::model::cluster::{Cluster, ClusterId};
 use leeward_core::readiness::{KeyRehearsal, has_key_settings};
+
+use super::checker::{Checker, KeyResults};
 use crate::workflow::keys::{
     KeyAction, KeyHolders, KeyReplacement, KeySettings, KeyUsers, RotationOptions,
 };

@@ -2,9 +2,10 @@
 
 use leeward_adapters::errors::to_external_failure;
 use leeward_core::integrity::Unchecked;
+use leeward_core::suggestion::SuggestedCommand;
+
 use crate::state::Sites;
 use crate::state::sites::{ClusterStorages, Connection, LiveCluster};
-use leeward_core::suggestion::SuggestedCommand;
 
 /// A cluster that was read, with a connection to its site.
 pub(super) struct ReadCluster {

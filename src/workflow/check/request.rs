@@ -1,13 +1,14 @@
 //! The input of a check, and its translation for the planner.
 
 use leeward_adapters::kubernetes::KubeOptions;
-use leeward_kustomize::restrict::Restrictor;
 use leeward_core::model::incident::Stage;
 use leeward_core::plan::StorageScope;
 use leeward_core::render::overlay::ActivationMethod;
+use leeward_core::suggestion::{Flag, Subcommand, SuggestedCommand};
+use leeward_kustomize::restrict::Restrictor;
+
 use crate::state::config::ConfigFile;
 use crate::state::{BuildOptions, RepositoryOptions};
-use leeward_core::suggestion::{Flag, Subcommand, SuggestedCommand};
 use crate::workflow::recovery::{
     IncidentOptions, KeyOptions, RecoveryFlags, RecoveryRequest, RepairOptions, SelectionOptions,
     TargetOptions,

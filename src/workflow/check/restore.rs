@@ -3,9 +3,6 @@
 use std::time::{Duration, Instant};
 
 use jiff::Timestamp;
-
-use super::checker::Checker;
-use super::read_cluster::ReadCluster;
 use leeward_core::integrity::{Completeness, Restorability, RestoreVersions, Unchecked};
 use leeward_core::model::backup::{BackupSpec, Storage};
 use leeward_core::model::finding::{Finding, ids};
@@ -17,6 +14,9 @@ use leeward_core::readiness::{
 };
 use leeward_core::report::{BackupHistory, BackupSummary, VerifiedBackup};
 use leeward_core::suggestion::{Flag, Subcommand, SuggestedCommand};
+
+use super::checker::Checker;
+use super::read_cluster::ReadCluster;
 use crate::workflow::backups::verify::{suggest_full_backup, verify_connected};
 use crate::workflow::shared::integrity::{BackupChecker, CheckOptions};
 use crate::workflow::shared::probes::report_unsent_probe;

@@ -1,14 +1,15 @@
 //! Reads the evidence for the Restore that leeward would print for a live cluster.
 
-use super::checker::Checker;
-use super::read_cluster::ReadCluster;
-use super::restore::{RestoreOutcome, create_backup_checker};
 use leeward_adapters::kubernetes::{ReadDetail, ReadRequest};
 use leeward_core::model::observed::RestoreObject;
 use leeward_core::model::version::Version;
 use leeward_core::preview::restore::{BucketEvidence, RestoreEvidence};
 use leeward_core::readiness::{RestoreRehearsal, check_interrupted_restore};
 use leeward_core::suggestion::Subcommand;
+
+use super::checker::Checker;
+use super::read_cluster::ReadCluster;
+use super::restore::{RestoreOutcome, create_backup_checker};
 
 /// Rehearses the Restore of the best backup in `outcome`, and adds the results to it.
 pub(super) fn rehearse_live(

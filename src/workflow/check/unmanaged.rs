@@ -3,27 +3,27 @@
 
 use std::sync::Arc;
 
-use super::checker::Checker;
-use super::read_cluster::ReadCluster;
-use super::restore;
-use super::restore_rehearsal::rehearse_live;
-use super::versions::Operator;
 use leeward_adapters::errors::to_failure;
+use leeward_adapters::kubernetes::{ReadDetail, ReadRequest};
+use leeward_adapters::threads::parallel;
 use leeward_core::failure::FailureKind;
 use leeward_core::integrity::Unchecked;
-use leeward_adapters::kubernetes::{ReadDetail, ReadRequest};
 use leeward_core::model::backup::Storage;
 use leeward_core::model::finding::{Finding, ids};
 use leeward_core::model::live::{ErrorReason, ReadResult};
 use leeward_core::model::object::ObjectId;
 use leeward_core::readiness::{CheckKind, CheckResult, missing_schedule};
 use leeward_core::report::{ClusterIdentity, ClusterReadiness, FindingReport};
-use crate::state::Declared;
-use crate::state::ProbeCache;
+use leeward_core::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand, placeholder};
+
+use super::checker::Checker;
+use super::read_cluster::ReadCluster;
+use super::restore;
+use super::restore_rehearsal::rehearse_live;
+use super::versions::Operator;
 use crate::state::sites::UnlistedSite;
 use crate::state::unread::{UnreadReason, UnreadSource};
-use leeward_core::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand, placeholder};
-use leeward_adapters::threads::parallel;
+use crate::state::{Declared, ProbeCache};
 use crate::workflow::recovery::WatchedCluster;
 use crate::workflow::shared::integrity::StorageKeys;
 use crate::workflow::shared::probes::Prober;

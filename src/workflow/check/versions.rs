@@ -1,8 +1,7 @@
 //! Collects the versions of a cluster's parts: from its site if that was read, else from Git.
 
-use super::checker::Checker;
-use super::read_cluster::ReadCluster;
 use leeward_adapters::errors::to_failure;
+use leeward_adapters::threads::memo::Memo;
 use leeward_core::integrity::{RestoreVersions, operator_image_version};
 use leeward_core::model::cluster::{Cluster, ClusterId};
 use leeward_core::model::config::Config;
@@ -12,8 +11,10 @@ use leeward_core::model::object::PXC_GROUP;
 use leeward_core::model::server::ServerSettings;
 use leeward_core::model::version::Version;
 use leeward_core::readiness::{CheckResult, judge_versions, require_known_operator};
-use leeward_adapters::threads::memo::Memo;
 use leeward_core::version_check::{Crds, DeclaredOperator, Setup};
+
+use super::checker::Checker;
+use super::read_cluster::ReadCluster;
 use crate::workflow::shared::integrity::list_operator_pods;
 
 /// The reads that the clusters of a site share.

@@ -1,14 +1,15 @@
 //! The warnings about a cluster that affect neither whether it can be restored nor whether it could
 //! fail over.
 
-use super::checker::Checker;
 use leeward_core::model::finding::Finding;
 use leeward_core::readiness::{
     ProvenRecovery, warn_ambiguous_target, warn_drift, warn_excluded_from_flux,
     warn_failing_backups, warn_target_on_own_server,
 };
-use crate::state::sites::LiveCluster;
 use leeward_core::suggestion::Subcommand;
+
+use super::checker::Checker;
+use crate::state::sites::LiveCluster;
 use crate::workflow::recovery::RehearsedCluster;
 
 pub(super) fn collect(

@@ -2,24 +2,24 @@
 //! and the names that are still missing.
 
 use jiff::Timestamp;
+use leeward_adapters::s3::{S3Location, TlsTrust};
+use leeward_core::diagnose::clock::{self, ClockFacts};
+use leeward_core::diagnose::{
+    Decision, Diagnosis, Evidence, Intent, NextStep, Observed, SettingsEvidence, decide_remedy,
+    is_probe,
+};
+use leeward_core::integrity::RestoreVersions;
+use leeward_core::model::cluster::Cluster;
+use leeward_core::next_step::diagnose::CLUSTER_PLACEHOLDER;
+use leeward_core::report::{ClockReport, DiagnosisReport};
+use leeward_core::suggestion::{Arguments, Flag, Subcommand, SuggestedCommand};
 
 use super::defaults::{self, TargetAdvice};
 use super::evidence::CollectedEvidence;
 use super::{
     DiagnosisOptions, DiagnosisSubject, SharedReads, declared_storages, new_backup, summary,
 };
-use leeward_core::diagnose::clock::{self, ClockFacts};
-use leeward_core::diagnose::{
-    Decision, Diagnosis, Evidence, Intent, NextStep, Observed, SettingsEvidence,
-    decide_with_versions, is_probe,
-};
-use leeward_core::integrity::RestoreVersions;
-use leeward_core::model::cluster::Cluster;
-use leeward_core::next_step::diagnose::CLUSTER_PLACEHOLDER;
-use leeward_core::report::{ClockReport, DiagnosisReport};
-use leeward_adapters::s3::{S3Location, TlsTrust};
 use crate::state::Workspace;
-use leeward_core::suggestion::{Arguments, Flag, Subcommand, SuggestedCommand};
 
 /// What Git may contribute to a report.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -79,7 +79,7 @@ impl Adviser<'_> {
         } else {
             RestoreVersions::default()
         };
-        let mut decision = decide_with_versions(diagnosis, evidence, settings, intent, versions);
+        let mut decision = decide_remedy(diagnosis, evidence, settings, intent, versions);
 
         let observed = evidence.observed.as_ref();
         let advice = fill_from_git(git_use, workspace, subject, diagnosis, &decision, observed);
@@ -310,12 +310,10 @@ fn live_risk_clock(
     });
     let operator =
         declared.and_then(|cluster| Some(workspace.operator_version(&cluster.id)?.to_string()));
-    spec.and_then(|spec| {
-        observed.risk_clock_with_operator(&spec, failed_storages, operator.as_deref())
-    })
-    .iter()
-    .map(|clock| ClockReport::new(clock, &live.cluster))
-    .collect()
+    spec.and_then(|spec| observed.risk_clock_for(&spec, failed_storages, operator.as_deref()))
+        .iter()
+        .map(|clock| ClockReport::new(clock, &live.cluster))
+        .collect()
 }
 
 /// Estimates the time until backups or binlogs are lost, from the settings in Git.

@@ -4,22 +4,21 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use jiff::Timestamp;
-
-use super::shared_reads::SharedReads;
-use super::summary::invocation;
-use super::{DiagnoseOutcome, DiagnoseRequest, diagnose_subject, run_for_one};
+use leeward_adapters::kubernetes::KubeOptions;
 use leeward_core::diagnose::{DeclaredEndpoints, RecoveryNeed, group_recoveries};
 use leeward_core::failure::{Failure, external, refused};
-use leeward_adapters::kubernetes::KubeOptions;
 use leeward_core::model::cluster::{Cluster, ClusterId};
 use leeward_core::model::name::closest_name;
 use leeward_core::model::server_id::ServerId;
 use leeward_core::report::{DiagnosedCluster, DiagnosisList, SuggestedRecovery};
-use crate::state::ProbeCache;
-use crate::state::Workspace;
+use leeward_core::suggestion::{ArgumentValue, Flag, Hint, placeholder};
+
+use super::shared_reads::SharedReads;
+use super::summary::invocation;
+use super::{DiagnoseOutcome, DiagnoseRequest, diagnose_subject, run_for_one};
 use crate::state::deployment::ClusterSet;
 use crate::state::sites::{AllClusters, Visited};
-use leeward_core::suggestion::{ArgumentValue, Flag, Hint, placeholder};
+use crate::state::{ProbeCache, Workspace};
 
 pub(crate) enum AllOutcome {
     /// There is only one cluster.

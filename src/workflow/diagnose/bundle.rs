@@ -9,17 +9,17 @@ use std::io::{self, BufRead as _, BufReader, BufWriter, Seek as _, Write as _};
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
-use serde::{Deserialize, Serialize};
-
-use super::DiagnosisSubject;
-use super::input::LogInput;
+use leeward_adapters::system::atomic_file::{self, PendingFile, WriteMode};
 use leeward_core::diagnose::{ClusterSnapshot, ContainerLogId, SettingsEvidence};
 use leeward_core::failure::{Failure, refused};
 use leeward_core::model::path::RepoPath;
 use leeward_core::redact::redact_quoted;
-use crate::state::files::{check_empty_folder, read};
 use leeward_core::suggestion::{Flag, Hint, placeholder};
-use leeward_adapters::system::atomic_file::{self, PendingFile, WriteMode};
+use serde::{Deserialize, Serialize};
+
+use super::DiagnosisSubject;
+use super::input::LogInput;
+use crate::state::files::{check_empty_folder, read};
 
 const INDEX_FILE: &str = "evidence.json";
 const OBJECTS_FILE: &str = "objects.json";

@@ -4,17 +4,17 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use jiff::Timestamp;
+use leeward_adapters::kubernetes::KubeOptions;
+use leeward_core::diagnose::{Cause, diagnose};
+use leeward_core::model::cluster::Cluster;
+use leeward_core::report::DiagnosisReport;
+use leeward_core::suggestion::{Arguments, Flag};
 
 use super::adviser::{Adviser, GitUse};
 use super::evidence::{self, FileEvidence};
 use super::{DiagnosisOptions, DiagnosisSubject, ProbeOptions, ProbeScope, SharedReads};
-use leeward_core::diagnose::{Cause, diagnose};
-use leeward_adapters::kubernetes::KubeOptions;
-use leeward_core::model::cluster::Cluster;
-use leeward_core::report::DiagnosisReport;
 use crate::state::RepositoryOptions;
 use crate::state::sites::ConnectedCluster;
-use leeward_core::suggestion::{Arguments, Flag};
 
 /// A diagnosis from the objects and logs of a cluster, and from probes of its storages.
 pub(crate) struct ClusterDiagnosis<'a> {

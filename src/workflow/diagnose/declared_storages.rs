@@ -5,11 +5,6 @@ use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
 use jiff::Timestamp;
-
-use super::DiagnosisSubject;
-use super::defaults::find_failing_storage;
-use super::git_history::HistorySearch;
-use super::shared_reads::SharedReads;
 use leeward_core::diagnose::{
     DeclaredStorage, Diagnosis, Evidence, SettingsEvidence, StorageSettings, Suspect,
     is_same_server, live_storage_name, needs_git_history,
@@ -17,6 +12,11 @@ use leeward_core::diagnose::{
 use leeward_core::model::cluster::Cluster;
 use leeward_core::model::setting::Setting;
 use leeward_core::redact::redact_quoted;
+
+use super::DiagnosisSubject;
+use super::defaults::find_failing_storage;
+use super::git_history::HistorySearch;
+use super::shared_reads::SharedReads;
 use crate::state::deployment::ClusterSet;
 
 /// The time limit for the searches in Git's history together.

@@ -5,8 +5,6 @@
 //! in a note.
 
 use jiff::Timestamp;
-
-use super::DiagnosisSubject;
 use leeward_core::diagnose::{Cause, Confidence, Diagnosis, Observed, ProbeSummary, Remedy};
 use leeward_core::model::backup::Storage;
 use leeward_core::model::cluster::Cluster;
@@ -17,6 +15,8 @@ use leeward_core::model::server_id::ServerMatch;
 use leeward_core::model::target_entry::TargetType;
 use leeward_core::plan::selection::storages_in_use;
 use leeward_core::redact::Resolved;
+
+use super::DiagnosisSubject;
 use crate::state::deployment::ClusterSet;
 
 /// The results of the search for a recovery target that go into the report.

@@ -4,21 +4,21 @@
 use std::time::{Duration, Instant};
 
 use jiff::Timestamp;
+use leeward_adapters::kubernetes::KubeOptions;
+use leeward_adapters::threads::parallel;
+use leeward_core::diagnose::{
+    ClusterSnapshot, Evidence, Log, Observed, SettingsEvidence, failing_storage,
+};
+use leeward_core::failure::{Failure, refused};
+use leeward_core::model::name::closest_name;
+use leeward_core::suggestion::{ArgumentValue, Flag, Hint};
 
 use super::bundle::BundleWriter;
 use super::input::LogInput;
 use super::shared_reads::SharedReads;
 use super::stored_backups::StoredBackupCheck;
 use super::{DiagnosisOptions, DiagnosisSubject, ProbeOptions, ProbeScope, live, probe};
-use leeward_core::diagnose::{
-    ClusterSnapshot, Evidence, Log, Observed, SettingsEvidence, failing_storage,
-};
-use leeward_core::failure::{Failure, refused};
-use leeward_adapters::kubernetes::KubeOptions;
-use leeward_core::model::name::closest_name;
 use crate::state::sites::ConnectedCluster;
-use leeward_core::suggestion::{ArgumentValue, Flag, Hint};
-use leeward_adapters::threads::parallel;
 use crate::workflow::shared::integrity::StorageSecrets;
 
 /// What log files and bundles contribute to a diagnosis.

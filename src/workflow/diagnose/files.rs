@@ -1,12 +1,13 @@
 //! Opens the files of a request: bundles (folders that earlier runs saved), log files, and the bundle
 //! that this run saves.
 
+use leeward_core::diagnose::{ClusterSnapshot, Observed, SettingsEvidence};
+use leeward_core::failure::refused;
+
 use super::bundle::{self, BundleWriter};
 use super::evidence::{FileEvidence, scan_logs};
 use super::input::LogInput;
 use super::{DiagnoseRequest, DiagnosisSubject};
-use leeward_core::diagnose::{ClusterSnapshot, Observed, SettingsEvidence};
-use leeward_core::failure::refused;
 
 /// Reads the files, and adds the names that bundles record to `subject`.
 pub(super) fn open(

@@ -11,16 +11,18 @@ use std::time::Instant;
 
 use anyhow::Context as _;
 use jiff::{SignedDuration, Timestamp};
-
 use leeward_adapters::builder::Builder;
-use leeward_core::diagnose::{Cause, CommitSummary, EarlierSettings, SettingsHistory, StorageSettings};
-use leeward_core::discovery::{self, Root};
 use leeward_adapters::git::{Commit, Repository};
-use leeward_kustomize::files::{Entry, Files, ReadError};
+use leeward_adapters::threads::memo::Memo;
+use leeward_core::diagnose::{
+    Cause, CommitSummary, EarlierSettings, SettingsHistory, StorageSettings,
+};
+use leeward_core::discovery::{self, Root};
 use leeward_core::model::cluster::{Cluster, ClusterId};
 use leeward_core::model::path::RepoPath;
+use leeward_kustomize::files::{Entry, Files, ReadError};
+
 use crate::state::deployment::load_root_clusters;
-use leeward_adapters::threads::memo::Memo;
 
 const MAX_COMMITS: usize = 2000;
 const MAX_AGE_DAYS: i64 = 90;

@@ -6,14 +6,14 @@ use std::io::{Read, Write as _};
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
-
-use super::log_sink::LogSink;
 use leeward_core::diagnose::{ContainerLogId, Log, Observed, is_probe, scan_probe};
 use leeward_core::failure::refused;
 use leeward_core::model::probe::ProbeLog;
 use leeward_core::next_step::diagnose::diagnose_output_of;
 use leeward_core::redact::line::redact_line;
 use leeward_core::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
+
+use super::log_sink::LogSink;
 
 const BLOCK_BYTES: usize = 256 * 1024;
 /// A saved probe log is cut off at this size.

@@ -1,9 +1,10 @@
 //! Uses the storage endpoints in Git to keep errors about unrelated hosts from becoming the leading
 //! cause.
 
-use super::{DiagnoseRequest, DiagnosisSubject};
 use leeward_core::diagnose::{Diagnosis, Evidence, Side, diagnose};
 use leeward_core::model::backup::Storage;
+
+use super::{DiagnoseRequest, DiagnosisSubject};
 use crate::state::Workspace;
 
 /// Diagnoses the evidence. Git is consulted only if log files blame a storage and the live storages

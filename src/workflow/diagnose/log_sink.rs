@@ -7,7 +7,6 @@ use std::fs::File;
 use std::io::Write as _;
 
 use anyhow::Context as _;
-
 use leeward_core::diagnose::{Log, LogContext, Masker, Scanner};
 
 pub(super) struct LogSink {

@@ -37,16 +37,15 @@ mod summary;
 use std::time::Instant;
 
 use jiff::Timestamp;
-
 use leeward_core::diagnose::Cause;
 use leeward_core::failure::{Failure, external, usage};
 use leeward_core::next_step::diagnose::{URL_PLACEHOLDER, diagnose_log_file};
 use leeward_core::report::DiagnosisReport;
+use leeward_core::suggestion::{Arguments, Flag, Hint, placeholder};
+
 use crate::state::Workspace;
 use crate::state::sites::ConnectedCluster;
-use leeward_core::suggestion::{Arguments, Flag, Hint, placeholder};
 use adviser::{Adviser, GitUse};
-
 pub(crate) use all::AllOutcome;
 pub(crate) use declared_cluster::ClusterDiagnosis;
 pub(crate) use options::{DiagnosisOptions, DiagnosisSubject, ProbeOptions, ProbeScope};

@@ -1,15 +1,15 @@
 //! Builds the command that takes a new full backup, after damage or a gap in the binlogs.
 
-use serde_json::json;
-
-use super::DiagnosisOptions;
 use leeward_core::diagnose::Observed;
 use leeward_core::model::incident::{Incident, Stage};
 use leeward_core::model::object::{BACKUP_KIND, PXC_GROUP};
 use leeward_core::next_step::{BackupChoice, Keys, Step, Verification};
+use leeward_core::suggestion::{Arguments, Flag, SuggestedCommand, placeholder};
+use serde_json::json;
+
+use super::DiagnosisOptions;
 use crate::state::Workspace;
 use crate::state::credentials_file::find_key_file;
-use leeward_core::suggestion::{Arguments, Flag, SuggestedCommand, placeholder};
 
 /// Suggests `verify --test-backup` during an incident, and `kubectl create` otherwise.
 /// `context` is the kubeconfig context from which this run read the cluster.

@@ -3,13 +3,13 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use serde::{Deserialize, Serialize};
-
 use leeward_adapters::kubernetes::KubeOptions;
 use leeward_core::model::port_forward::SiteAccess;
+use leeward_core::suggestion::Arguments;
+use serde::{Deserialize, Serialize};
+
 use crate::state::RepositoryOptions;
 use crate::state::credentials_file::CredentialsFile;
-use leeward_core::suggestion::Arguments;
 
 #[derive(Clone)]
 pub(crate) struct DiagnosisOptions {

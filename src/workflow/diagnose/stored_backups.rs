@@ -4,13 +4,13 @@
 use std::time::Instant;
 
 use jiff::Timestamp;
+use leeward_adapters::kubernetes::KubeClient;
+use leeward_core::diagnose::Observed;
+use leeward_core::integrity::CheckedBackups;
+use leeward_core::model::cluster::ClusterId;
 
 use super::probe::load_keys;
 use super::{DiagnosisOptions, ProbeScope, SharedReads};
-use leeward_core::diagnose::Observed;
-use leeward_core::integrity::CheckedBackups;
-use leeward_adapters::kubernetes::KubeClient;
-use leeward_core::model::cluster::ClusterId;
 use crate::state::Workspace;
 use crate::state::sites::LiveCluster;
 use crate::workflow::shared::integrity::{

@@ -6,13 +6,14 @@
 
 use std::collections::BTreeSet;
 
-use super::{DiagnoseRequest, DiagnosisSubject, ProbeScope};
-use leeward_core::diagnose::{Diagnosis, Evidence, Remedy, is_probe};
 use leeward_adapters::errors::to_failure;
+use leeward_core::diagnose::{Diagnosis, Evidence, Remedy, is_probe};
 use leeward_core::model::backup::Storage;
 use leeward_core::next_step::diagnose::CLUSTER_PLACEHOLDER;
 use leeward_core::redact::Resolved;
 use leeward_core::report::{DiagnosisReport, abbreviate_list};
+
+use super::{DiagnoseRequest, DiagnosisSubject, ProbeScope};
 use crate::state::Workspace;
 use crate::state::deployment::ClusterSet;
 

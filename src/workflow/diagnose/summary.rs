@@ -1,11 +1,12 @@
 //! Summarizes a run as the values from which the core chooses the next command.
 
+use leeward_adapters::s3::{S3Location, TlsTrust};
+use leeward_core::model::cluster::Cluster;
+use leeward_core::next_step::Invocation;
+use leeward_core::next_step::diagnose::{DiagnoseRun, ProbeChoices};
+
 use super::evidence::CollectedEvidence;
 use super::{DiagnosisOptions, DiagnosisSubject, ProbeScope};
-use leeward_core::model::cluster::Cluster;
-use leeward_core::next_step::diagnose::{DiagnoseRun, ProbeChoices};
-use leeward_core::next_step::{Invocation};
-use leeward_adapters::s3::{S3Location, TlsTrust};
 
 /// Returns the settings for the suggested command. That command opens a pull request only after the
 /// diagnosis of a live cluster, because a log may belong to another repository than the one in the

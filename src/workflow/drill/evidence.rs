@@ -2,19 +2,19 @@
 
 use std::time::{Duration, Instant};
 
-use serde_json::Value;
-
-use super::namespace::{DrillNamespace, request_failure};
-use super::scope::Scope;
+use leeward_adapters::errors::to_failure;
 use leeward_core::drill::{
     BackupAfterFailure, DeclaredSource, DrillObjects, DrillPlan, DrillSource, diagnose_restore,
 };
-use leeward_adapters::errors::to_failure;
 use leeward_core::failure::Failure;
 use leeward_core::integrity::CheckedBackup;
 use leeward_core::model::cluster::ClusterId;
 use leeward_core::model::drill::DrillFailure;
 use leeward_core::model::observed::{BackupObject, ClusterState};
+use serde_json::Value;
+
+use super::namespace::{DrillNamespace, request_failure};
+use super::scope::Scope;
 use crate::state::deployment::{read_clusters, select_one_cluster};
 use crate::state::sites::ClusterStorages;
 use crate::workflow::shared::integrity::{BackupChecker, CheckOptions, StorageKeys};

@@ -12,14 +12,13 @@ mod site;
 use std::time::Duration;
 
 use jiff::Timestamp;
-
-use leeward_core::report::drill::DrillReport;
-use crate::state::Workspace;
 use leeward_adapters::threads::parallel;
+use leeward_core::report::drill::DrillReport;
+
+use crate::state::Workspace;
+pub(crate) use scope::DrillRequest;
 use scope::Scope;
 use site::SiteRun;
-
-pub(crate) use scope::DrillRequest;
 
 const FIRST_PAUSE: Duration = Duration::from_secs(1);
 const MAX_PAUSE: Duration = Duration::from_secs(15);

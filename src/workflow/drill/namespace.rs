@@ -2,17 +2,17 @@
 
 use std::time::Duration;
 
-use serde_json::Value;
-
-use leeward_core::drill::{DrillObjects, Removal};
-use leeward_core::failure::{Failure, external};
 use leeward_adapters::kubernetes::{
     ContainerInstance, CreateOutcome, KubeClient, KubeOptions, ListRequest, LogRequest, ReadDetail,
     ReadRequest,
 };
+use leeward_core::drill::{DrillObjects, Removal};
+use leeward_core::failure::{Failure, external};
 use leeward_core::model::drill::{DrillRecord, DrillRecords};
 use leeward_core::model::live::{ErrorReason, ReadResult, RequestError};
 use leeward_core::model::object::{Object, ObjectId, PXC_GROUP, PXC_KIND, RESTORE_KIND};
+use serde_json::Value;
+
 use crate::state::Sites;
 use crate::state::sites::Connection;
 

@@ -3,16 +3,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
-
-use leeward_core::failure::{Failure, refused};
 use leeward_adapters::kubernetes::KubeOptions;
+use leeward_core::failure::{Failure, refused};
 use leeward_core::model::cluster::ClusterId;
 use leeward_core::model::drill_settings::DrillSettings;
 use leeward_core::report::drill::DrillError;
+use leeward_core::suggestion::{Flag, Hint};
+
 use crate::state::deployment::select_one_cluster;
 use crate::state::sites::access_for;
 use crate::state::{BuildOptions, Deployment, RepositoryOptions, Workspace};
-use leeward_core::suggestion::{Flag, Hint};
 use crate::workflow::shared::probes::RunClock;
 
 pub(crate) struct DrillRequest {

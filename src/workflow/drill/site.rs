@@ -1,14 +1,9 @@
 //! Carries out the steps of the drill on one site, or describes them in a dry run.
 
-use serde_json::Value;
-
-use super::evidence::{DrilledCluster, StepError};
-use super::namespace::{DrillNamespace, request_failure};
-use super::scope::{Scope, Site};
+use leeward_adapters::errors::to_failure;
 use leeward_core::drill::{
     Action, DrillObjects, Queue, Removal, Step, build_check_job, decide, hide_in_restore,
 };
-use leeward_adapters::errors::to_failure;
 use leeward_core::failure::{Failure, refused};
 use leeward_core::model::cluster::ClusterId;
 use leeward_core::model::drill::{DrillFailure, DrillRecords, NAME, ProvenRestore};
@@ -16,6 +11,11 @@ use leeward_core::model::live::ErrorReason;
 use leeward_core::model::observed::Meta;
 use leeward_core::report::drill::{ClusterDrill, DrillError, DrillState, RunningDrill, SiteDrill};
 use leeward_core::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
+use serde_json::Value;
+
+use super::evidence::{DrilledCluster, StepError};
+use super::namespace::{DrillNamespace, request_failure};
+use super::scope::{Scope, Site};
 
 /// The most steps in one round. This ends the round if something keeps undoing its writes.
 const MAX_STEPS: usize = 20;

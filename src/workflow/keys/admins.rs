@@ -6,16 +6,17 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use super::scope::{KeyScope, backup_location};
-use super::selection::check_trust;
+use leeward_adapters::s3::{S3Credentials, TlsTrust};
 use leeward_core::failure::{Failure, refused};
 use leeward_core::model::backup::Storage;
 use leeward_core::model::location::Endpoint;
-use leeward_adapters::s3::{S3Credentials, TlsTrust};
+use leeward_core::model::raw_url::RawUrl;
+use leeward_core::suggestion::{Flag, Hint, placeholder};
+
+use super::scope::{KeyScope, backup_location};
+use super::selection::check_trust;
 use crate::state::deployment::ClusterSet;
 use crate::state::files;
-use leeward_core::suggestion::{Flag, Hint, placeholder};
-use leeward_core::model::raw_url::RawUrl;
 
 /// Holds `SCHEME://USER:PASSWORD@HOST[:PORT]` for each server, separated by whitespace. So does each
 /// variable that adds `_` and a suffix to this name, because GitLab cannot mask whitespace.

@@ -4,6 +4,11 @@ use std::path::Path;
 
 use jiff::Timestamp;
 use jiff::civil::Date;
+use leeward_adapters::kubernetes::PortForwards;
+use leeward_adapters::s3::{MinioAdmin, S3Credentials, TlsTrust};
+use leeward_core::failure::{Failure, external, refused};
+use leeward_core::model::live::{ErrorReason, RequestError};
+use leeward_core::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
 
 use super::extra_folders::ExtraFolders;
 use super::key_file;
@@ -12,12 +17,7 @@ use super::scope::KeyScope;
 use super::secrets::OldKeys;
 use super::settings::{KeyAction, KeySettings};
 use super::users::KeyUsers;
-use leeward_core::failure::{Failure, external, refused};
-use leeward_adapters::kubernetes::PortForwards;
-use leeward_core::model::live::{ErrorReason, RequestError};
-use leeward_adapters::s3::{MinioAdmin, S3Credentials, TlsTrust};
 use crate::state::Workspace;
-use leeward_core::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
 
 /// The settings, and everything that both actions read before they contact the storage.
 pub(super) struct KeyContext<'a> {
@@ -86,7 +86,7 @@ impl<'a> KeyContext<'a> {
             .hint(Hint::flag(Flag::ADMIN_CREDENTIALS, placeholder("FILE"))));
         };
 
-        MinioAdmin::connect_via(
+        MinioAdmin::connect(
             &self.forwards,
             self.scope.server(),
             keys,

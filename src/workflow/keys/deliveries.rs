@@ -1,9 +1,10 @@
 //! Collects what the core needs to plan the commands that store a new key in each Secret.
 
-use super::context::KeyContext;
-use super::users::KeyUsers;
 use leeward_core::keys::DeliveryPlanner;
 use leeward_core::keys::delivery::Delivery;
+
+use super::context::KeyContext;
+use super::users::KeyUsers;
 
 impl KeyContext<'_> {
     /// Returns the commands or the advice for each Secret.

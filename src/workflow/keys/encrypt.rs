@@ -7,17 +7,17 @@ use std::time::Duration;
 use anyhow::Context as _;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use secrecy::ExposeSecret as _;
-use serde_json::{Value, json};
-
-use leeward_core::failure::{Failure, external, refused};
-use leeward_core::keys::delivery::{Encryption, KEY_FIELDS, SopsValue};
-use leeward_kustomize::files::Files;
-use leeward_core::model::path::RepoPath;
-use leeward_core::redact::Redactor;
 use leeward_adapters::s3::S3Credentials;
 use leeward_adapters::system::atomic_file::{self, WriteMode};
 use leeward_adapters::system::process::{self, ExitReason};
+use leeward_core::failure::{Failure, external, refused};
+use leeward_core::keys::delivery::{Encryption, KEY_FIELDS, SopsValue};
+use leeward_core::model::path::RepoPath;
+use leeward_core::redact::Redactor;
+use leeward_kustomize::files::Files;
+use secrecy::ExposeSecret as _;
+use serde_json::{Value, json};
+
 use crate::workflow::recovery::EncryptedFile;
 
 const MAX_OUTPUT_BYTES: u64 = 4 * 1024 * 1024;

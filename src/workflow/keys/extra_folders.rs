@@ -6,6 +6,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use leeward_adapters::s3::S3Location;
+use leeward_core::failure::Failure;
+use leeward_core::keys::ScopedCluster;
+use leeward_core::model::backup::Storage;
+use leeward_core::model::observed::BackupObject;
+use leeward_core::model::target::Target;
+use leeward_core::model::target_entry::TargetSyntax;
+use leeward_core::verify::BackupDestination;
 use secrecy::SecretString;
 use serde_json::json;
 
@@ -13,14 +21,6 @@ use super::live::{DeployedCluster, DeployedClusters};
 use super::scope::{KeyScope, backup_location, storage_locations, target_storage};
 use super::secrets;
 use super::users::KeyUsers;
-use leeward_core::failure::Failure;
-use leeward_core::keys::ScopedCluster;
-use leeward_core::model::backup::Storage;
-use leeward_core::model::observed::BackupObject;
-use leeward_core::model::target::Target;
-use leeward_core::model::target_entry::TargetSyntax;
-use leeward_adapters::s3::S3Location;
-use leeward_core::verify::BackupDestination;
 
 /// Why a key needs a folder.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

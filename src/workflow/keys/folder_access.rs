@@ -1,17 +1,17 @@
 //! Tests an S3 key in every folder (bucket and prefix) that it needs, and repairs the policy of a
 //! key that leeward generated.
 
+use leeward_adapters::s3::{
+    Bucket, PermissionReport, S3Credentials, S3Location, backup_policy, test_permissions,
+};
+use leeward_core::failure::external;
+use leeward_core::model::live::RequestError;
+use leeward_core::model::permission::Permission;
 use serde_json::Value;
 
 use super::KeyAction;
 use super::context::KeyContext;
 use super::extra_folders::{FolderPurpose, RequiredFolder};
-use leeward_core::failure::external;
-use leeward_core::model::live::RequestError;
-use leeward_core::model::permission::Permission;
-use leeward_adapters::s3::{
-    Bucket, PermissionReport, S3Credentials, S3Location, backup_policy, test_permissions_via,
-};
 
 /// The error code for a bucket that does not exist.
 pub(super) const MISSING_BUCKET: &str = "NoSuchBucket";
@@ -247,7 +247,7 @@ impl KeyContext<'_> {
         let Some(admin) = self.admin_keys.as_ref() else {
             return FolderContents::Unknown;
         };
-        let listing = Bucket::open_via(
+        let listing = Bucket::open(
             &self.forwards,
             &folder.location,
             admin,
@@ -277,7 +277,7 @@ impl KeyContext<'_> {
     ) -> anyhow::Result<Vec<FolderTest>> {
         let random =
             getrandom::u64().map_err(|error| external(format!("no random bytes: {error}")))?;
-        let results = test_permissions_via(
+        let results = test_permissions(
             &self.forwards,
             &list_locations(&folders),
             keys,

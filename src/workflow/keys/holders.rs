@@ -2,17 +2,18 @@
 
 use std::collections::BTreeMap;
 
-use leeward_core::failure::{external, refused};
 use leeward_adapters::kubernetes::{KubeOptions, ReadDetail, ReadRequest};
+use leeward_core::failure::{external, refused};
 use leeward_core::model::cluster::{Cluster, ClusterId};
 use leeward_core::model::config::Config;
 use leeward_core::model::live::ReadResult;
 use leeward_core::model::object::ObjectId;
 use leeward_core::model::server_id::ServerMatch;
+use leeward_core::suggestion::Flag;
+
 use crate::state::Workspace;
 use crate::state::files::decode_secret_entry;
 use crate::state::sites::{Observation, access_for};
-use leeward_core::suggestion::Flag;
 
 pub(crate) struct KeyHolders<'a> {
     pub(crate) workspace: &'a Workspace,

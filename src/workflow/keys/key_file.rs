@@ -7,15 +7,15 @@ use std::path::Path;
 
 use anyhow::Context as _;
 use jiff::civil::Date;
+use leeward_adapters::git::Repository;
+use leeward_adapters::s3::S3Credentials;
+use leeward_adapters::system::atomic_file::{self, WriteMode};
+use leeward_core::failure::{Failure, refused};
+use leeward_core::suggestion::{Flag, Hint, placeholder, quoted};
 use secrecy::{ExposeSecret as _, SecretString};
 
 use super::random_key;
-use leeward_core::failure::{Failure, refused};
-use leeward_adapters::git::Repository;
-use leeward_adapters::s3::S3Credentials;
 use crate::state::files;
-use leeward_core::suggestion::{Flag, Hint, placeholder, quoted};
-use leeward_adapters::system::atomic_file::{self, WriteMode};
 
 pub(super) const OLD_KEY_VARIABLE: &str = "OLD_ACCESS_KEY_ID";
 const EXPIRY_VARIABLE: &str = "KEY_EXPIRES";

@@ -5,10 +5,9 @@
 
 use std::path::Path;
 
-use secrecy::ExposeSecret as _;
-
-use leeward_core::keys::delivery::KEY_FIELDS;
 use leeward_adapters::s3::S3Credentials;
+use leeward_core::keys::delivery::KEY_FIELDS;
+use secrecy::ExposeSecret as _;
 
 /// Checks that the printed commands would store exactly `keys`. The error says what to change in
 /// the file.

@@ -7,24 +7,23 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-use serde_json::Value;
-
-use super::KeySettings;
-use super::scope::KeyScope;
-use super::users::KeyUsers;
 use leeward_adapters::errors::to_failure;
+use leeward_adapters::kubernetes::{KubeOptions, ReadDetail, ReadRequest};
 use leeward_core::failure::{Failure, external, refused};
 use leeward_core::keys::{ScopedCluster, list_restore_secrets};
-use leeward_adapters::kubernetes::{KubeOptions, ReadDetail, ReadRequest};
 use leeward_core::model::backup::Storage;
 use leeward_core::model::cluster::{Cluster, ClusterId};
 use leeward_core::model::live::{ReadResult, RequestError};
 use leeward_core::model::object::ObjectId;
 use leeward_core::model::observed::{BackupObject, ClusterState, RestoreObject};
-use crate::state::Declared;
-use crate::state::Workspace;
-use crate::state::sites::{Connection, LiveCluster, check_identity, cluster_lookup};
 use leeward_core::suggestion::{Flag, Hint, placeholder};
+use serde_json::Value;
+
+use super::KeySettings;
+use super::scope::KeyScope;
+use super::users::KeyUsers;
+use crate::state::sites::{Connection, LiveCluster, check_identity, cluster_lookup};
+use crate::state::{Declared, Workspace};
 
 /// One deployment of a cluster that Git declares.
 pub(super) struct DeployedCluster {

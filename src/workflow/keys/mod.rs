@@ -49,13 +49,12 @@ use jiff::Timestamp;
 use crate::state::Workspace;
 use context::KeyContext;
 use extra_folders::ExtraFolders;
-use rotation::Rotation;
-
 pub(crate) use holders::{KeyHolders, has_same_key_source};
 pub(crate) use outcome::KeyOutcome;
 pub(crate) use owned_keys::OwnedKeys;
 pub(crate) use replacement::KeyReplacement;
 pub(crate) use request::{KeyRequest, KeyStorage};
+use rotation::Rotation;
 pub(crate) use settings::{KeyAction, KeySettings, RotationOptions};
 pub(crate) use users::KeyUsers;
 pub(crate) use without_file::RecentChange;

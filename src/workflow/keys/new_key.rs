@@ -1,11 +1,11 @@
 //! Creates a generated key on the server, with the narrowest policy that works.
 
 use jiff::tz::TimeZone;
+use leeward_adapters::s3::S3Credentials;
+use leeward_core::model::live::RequestError;
 
 use super::context::KeyContext;
 use super::folder_access::{FolderTest, PolicyKind, list_locations};
-use leeward_core::model::live::RequestError;
-use leeward_adapters::s3::S3Credentials;
 
 impl KeyContext<'_> {
     /// Registers a key on the server, with a policy for the folders that it needs.

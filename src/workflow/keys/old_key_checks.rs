@@ -3,6 +3,14 @@
 //!
 //! A cluster or Secret that could not be read may use any key, so it fails the check.
 
+use leeward_adapters::kubernetes::ListRequest;
+use leeward_adapters::s3::S3Credentials;
+use leeward_core::discovery::SecretLookup;
+use leeward_core::failure::{Failure, external, refused};
+use leeward_core::keys::{ScopedCluster, check_backups, check_collector, check_restores};
+use leeward_core::model::cluster::ClusterId;
+use leeward_core::model::live::RequestError;
+use leeward_core::redact::Resolved;
 use secrecy::SecretString;
 
 use super::KeyRequest;
@@ -10,14 +18,6 @@ use super::context::KeyContext;
 use super::live::DeployedCluster;
 use super::secrets::{contains_key, is_inexact_copy};
 use super::users::KeyUsers;
-use leeward_core::discovery::SecretLookup;
-use leeward_core::failure::{Failure, external, refused};
-use leeward_core::keys::{ScopedCluster, check_backups, check_collector, check_restores};
-use leeward_adapters::kubernetes::ListRequest;
-use leeward_core::model::cluster::ClusterId;
-use leeward_core::model::live::RequestError;
-use leeward_core::redact::Resolved;
-use leeward_adapters::s3::S3Credentials;
 
 impl KeyContext<'_> {
     /// Checks that no cluster uses an old key. Returns `NAMESPACE/NAME` of each Secret that was

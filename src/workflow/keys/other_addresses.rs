@@ -3,6 +3,10 @@
 
 use std::collections::BTreeSet;
 
+use leeward_core::failure::{Failure, refused};
+use leeward_core::model::backup::Storage;
+use leeward_core::model::cluster::Cluster;
+use leeward_core::redact::Resolved;
 use secrecy::SecretString;
 
 use super::KeyUsers;
@@ -10,10 +14,6 @@ use super::context::KeyContext;
 use super::live::DeployedClusters;
 use super::secrets::contains_key;
 use super::users::may_be_minio;
-use leeward_core::failure::{Failure, refused};
-use leeward_core::model::backup::Storage;
-use leeward_core::model::cluster::Cluster;
-use leeward_core::redact::Resolved;
 use crate::state::Workspace;
 
 impl KeyContext<'_> {

@@ -8,6 +8,7 @@ use leeward_adapters::builder::Builder;
 use leeward_core::discovery::{Inventory, Root};
 use leeward_core::keys::{OtherCluster, SecretReach};
 use leeward_core::model::cluster::Cluster;
+
 use crate::state::Deployment;
 
 pub(super) fn find_other_clusters(

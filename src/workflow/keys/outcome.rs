@@ -2,6 +2,7 @@
 
 use leeward_core::failure::{Failure, external, refused};
 use leeward_core::report::KeyReport;
+
 use crate::workflow::recovery::RecoveryOutcome;
 
 pub(crate) struct KeyOutcome {

@@ -7,16 +7,11 @@ use std::collections::BTreeMap;
 
 use anyhow::{Context as _, bail};
 use jiff::Timestamp;
-use secrecy::{ExposeSecret as _, SecretString};
-
-use super::live::DeployedClusters;
-use super::scope::{KeyScope, backup_location};
-use super::users::KeyUsers;
-use super::{KeySettings, admins, secrets};
-use leeward_core::failure::{Failure, external};
 use leeward_adapters::git::Remote;
-use leeward_core::keys::{ProposedKeyState, ScopedCluster, list_removable, rotation_digest};
 use leeward_adapters::kubernetes::PortForwards;
+use leeward_adapters::s3::{MinioAdmin, S3Credentials, S3Location};
+use leeward_core::failure::{Failure, external};
+use leeward_core::keys::{ProposedKeyState, ScopedCluster, list_removable, rotation_digest};
 use leeward_core::model::backup::Storage;
 use leeward_core::model::git_address::GitAddress;
 use leeward_core::model::live::RequestError;
@@ -25,7 +20,12 @@ use leeward_core::model::port_forward::SiteAccess;
 use leeward_core::model::server_id::ServerMatch;
 use leeward_core::model::server_key::ServerKey;
 use leeward_core::redact::Resolved;
-use leeward_adapters::s3::{MinioAdmin, S3Credentials, S3Location};
+use secrecy::{ExposeSecret as _, SecretString};
+
+use super::live::DeployedClusters;
+use super::scope::{KeyScope, backup_location};
+use super::users::KeyUsers;
+use super::{KeySettings, admins, secrets};
 use crate::state::Workspace;
 
 /// The keys that one admin user owns on one server.
@@ -72,8 +72,7 @@ impl<'a> OwnedKeys<'a> {
         settings: &'a KeySettings,
         now: Timestamp,
     ) -> Result<Self, RequestError> {
-        let client =
-            MinioAdmin::connect_via(forwards, scope.server(), admin, settings.timeout, now)?;
+        let client = MinioAdmin::connect(forwards, scope.server(), admin, settings.timeout, now)?;
         let (access_keys, keys) = client.list_own_keys()?.into_iter().unzip();
         Ok(Self {
             settings,
@@ -124,7 +123,7 @@ impl<'a> OwnedKeys<'a> {
         }
 
         for (access_key, _) in self.select(&unused) {
-            MinioAdmin::connect_via(
+            MinioAdmin::connect(
                 workspace.forwards(),
                 &self.server,
                 &self.admin,

@@ -8,17 +8,17 @@ use std::path::Path;
 
 use jiff::SignedDuration;
 use jiff::tz::TimeZone;
+use leeward_adapters::git::Repository;
+use leeward_adapters::s3::{MinioAdmin, S3Credentials};
+use leeward_core::failure::{Failure, external, refused};
+use leeward_core::model::live::ErrorReason;
+use leeward_core::report::KeyOperation;
+use leeward_core::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
 
 use super::context::KeyContext;
 use super::folder_access::{FolderTest, MISSING_BUCKET, PolicyKind};
 use super::users::KeyUsers;
 use super::{KeyOutcome, KeyRequest, key_file, key_file_format, random_key, secrets};
-use leeward_core::failure::{Failure, external, refused};
-use leeward_adapters::git::Repository;
-use leeward_core::model::live::ErrorReason;
-use leeward_core::report::KeyOperation;
-use leeward_adapters::s3::{MinioAdmin, S3Credentials};
-use leeward_core::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
 
 /// The S3 error code for an unknown access key.
 const UNKNOWN_KEY: &str = "InvalidAccessKeyId";
@@ -217,7 +217,7 @@ impl KeyContext<'_> {
 
     fn create_buckets(&self, admin_keys: &S3Credentials) -> Result<(), Failure> {
         for location in &self.scope.locations {
-            MinioAdmin::connect_via(
+            MinioAdmin::connect(
                 &self.forwards,
                 location,
                 admin_keys,

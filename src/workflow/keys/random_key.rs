@@ -2,10 +2,9 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use secrecy::ExposeSecret as _;
-
-use leeward_core::failure::{Failure, external};
 use leeward_adapters::s3::{MinioAdmin, S3Credentials};
+use leeward_core::failure::{Failure, external};
+use secrecy::ExposeSecret as _;
 
 const ACCESS_KEY_PREFIX: &str = "leeward";
 

@@ -2,13 +2,13 @@
 
 use anyhow::Context as _;
 use jiff::Timestamp;
+use leeward_adapters::errors::to_failure;
+use leeward_adapters::s3::{MinioAdmin, S3Credentials};
+use leeward_core::model::live::ErrorReason;
+use leeward_core::readiness::KeyRehearsal;
 
 use super::rotation::Rotation;
 use super::{KeyReplacement, KeyUsers, admins, random_key};
-use leeward_adapters::errors::to_failure;
-use leeward_core::model::live::ErrorReason;
-use leeward_core::readiness::KeyRehearsal;
-use leeward_adapters::s3::{MinioAdmin, S3Credentials};
 use crate::state::Workspace;
 
 impl KeyReplacement {
@@ -24,7 +24,7 @@ impl KeyReplacement {
         let mut scope = self.resolve_scope(git)?;
         let key = random_key::generate()?;
         // Find out whether the server is a MinIO. That request is not signed, so any key will do.
-        match MinioAdmin::connect_via(
+        match MinioAdmin::connect(
             workspace.forwards(),
             scope.server(),
             &key,

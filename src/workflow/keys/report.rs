@@ -1,12 +1,13 @@
 //! Turns the test results of a key into a report, and suggests the next command.
 
-use super::context::KeyContext;
-use super::folder_access::FolderTest;
-use super::{KeyRequest, KeyStorage, key_file};
 use leeward_core::model::server_id::SiteId;
 use leeward_core::next_step::key::{KeyPurpose, WorkingKey};
 use leeward_core::report::{KeyCall, KeyFolder, KeyOperation, KeyReport};
 use leeward_core::suggestion::{Flag, SuggestedCommand, placeholder};
+
+use super::context::KeyContext;
+use super::folder_access::FolderTest;
+use super::{KeyRequest, KeyStorage, key_file};
 
 impl KeyContext<'_> {
     pub(super) fn build_report(&self, operation: KeyOperation, tests: &[FolderTest]) -> KeyReport {

@@ -2,8 +2,9 @@
 
 use std::path::PathBuf;
 
-use super::{KeySettings, RotationOptions};
 use leeward_core::suggestion::{Arguments, Subcommand, SuggestedCommand};
+
+use super::{KeySettings, RotationOptions};
 
 pub(crate) struct KeyRequest {
     pub(crate) settings: KeySettings,

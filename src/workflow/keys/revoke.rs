@@ -4,16 +4,16 @@
 //! On MinIO, a key is either a user or one of a user's access keys. Both are called accounts here.
 
 use anyhow::Context as _;
+use leeward_adapters::s3::{Account, S3Credentials, is_access_key_rejected};
+use leeward_core::failure::{Failure, external, refused};
+use leeward_core::report::{KeyOperation, KeyReport};
+use leeward_core::suggestion::{Flag, Subcommand, SuggestedCommand};
 use secrecy::SecretString;
 
 use super::context::KeyContext;
 use super::users::KeyUsers;
 use super::{KeyRequest, key_file, secrets};
-use leeward_core::failure::{Failure, external, refused};
-use leeward_core::report::{KeyOperation, KeyReport};
-use leeward_adapters::s3::{Account, S3Credentials, is_access_key_rejected_via};
 use crate::state::Workspace;
-use leeward_core::suggestion::{Flag, Subcommand, SuggestedCommand};
 
 const USER_DISABLED_WARNING: &str = "the old key was a MinIO user, and the whole user is disabled, for every bucket. Other programs that \
     use it are locked out too. To undo: mc admin user enable ALIAS USER";
@@ -186,7 +186,7 @@ impl KeyContext<'_> {
     }
 
     fn is_disabled(&self, key: &SecretString) -> Result<bool, Failure> {
-        is_access_key_rejected_via(
+        is_access_key_rejected(
             &self.forwards,
             self.scope.server(),
             key,

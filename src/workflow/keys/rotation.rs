@@ -3,18 +3,12 @@
 use std::collections::BTreeMap;
 
 use anyhow::Context as _;
-use secrecy::ExposeSecret as _;
-
-use super::context::KeyContext;
-use super::encrypt::Encryptor;
-use super::owned_keys::creator_digest;
-use super::users::KeyUsers;
-use super::{KeyOutcome, KeyRequest, RotationOptions};
 use leeward_adapters::errors::to_failure;
+use leeward_adapters::kubernetes::KubeOptions;
+use leeward_adapters::s3::S3Credentials;
 use leeward_core::failure::{Failure, refused};
 use leeward_core::keys::delivery::{Delivery, Encryption};
 use leeward_core::keys::warn_approver;
-use leeward_adapters::kubernetes::KubeOptions;
 use leeward_core::model::cluster::Cluster;
 use leeward_core::model::finding::ids;
 use leeward_core::model::incident::{Action, Stage};
@@ -23,10 +17,16 @@ use leeward_core::model::path::RepoPath;
 use leeward_core::plan::StorageScope;
 use leeward_core::render::overlay::ActivationMethod;
 use leeward_core::report::{DiagnosisFilter, KeyOperation, abbreviate_list};
-use leeward_adapters::s3::S3Credentials;
+use leeward_core::suggestion::{Flag, Hint, Subcommand, SuggestedCommand};
+use secrecy::ExposeSecret as _;
+
+use super::context::KeyContext;
+use super::encrypt::Encryptor;
+use super::owned_keys::creator_digest;
+use super::users::KeyUsers;
+use super::{KeyOutcome, KeyRequest, RotationOptions};
 use crate::state::Workspace;
 use crate::state::settings::Settings;
-use leeward_core::suggestion::{Flag, Hint, Subcommand, SuggestedCommand};
 use crate::workflow::propose::{PullRequestOptions, PushOptions, publish_with_key};
 use crate::workflow::recovery::{
     ClusterFindings, IncidentOptions, KeyOptions, ProposedKey, RecoveryFlags, RecoveryRequest,

@@ -6,19 +6,20 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::KeySettings;
-use super::users::KeyUsers;
+use leeward_adapters::kubernetes::KubeOptions;
+use leeward_adapters::s3::{S3Location, UnsupportedStorage};
 use leeward_core::failure::{Failure, refused};
 use leeward_core::keys::{
     OtherCluster, ScopedCluster, SecretRef, TargetSecret, find_groups, list_secrets,
 };
-use leeward_adapters::kubernetes::KubeOptions;
 use leeward_core::model::backup::{BackupSpec, Storage};
 use leeward_core::model::cluster::{Cluster, ClusterId};
 use leeward_core::model::port_forward::SiteAccess;
 use leeward_core::model::server_id::ServerId;
 use leeward_core::model::target::S3Target;
-use leeward_adapters::s3::{S3Location, UnsupportedStorage};
+
+use super::KeySettings;
+use super::users::KeyUsers;
 
 #[derive(Default)]
 pub(super) struct KeyScope {

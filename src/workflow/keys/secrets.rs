@@ -5,12 +5,12 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use leeward_adapters::s3::S3Credentials;
 use secrecy::{ExposeSecret as _, SecretString};
 use serde_json::Value;
 
 use super::key_file::OLD_KEY_VARIABLE;
 use super::live::DeployedClusters;
-use leeward_adapters::s3::S3Credentials;
 
 /// `S3Credentials::from_secret` takes a label for its errors, which this module discards.
 const NO_ORIGIN: &str = "";

@@ -3,9 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use super::scope::{KeyScope, backup_location, storage_locations, target_storage};
-use super::users::KeyUsers;
-use super::{KeyAction, KeyRequest, KeySettings, KeyStorage, admins};
+use leeward_adapters::s3::{AddressingStyle, S3Location, TlsTrust};
 use leeward_core::failure::{Failure, hint_of, refused};
 use leeward_core::keys::ScopedCluster;
 use leeward_core::model::backup::Storage;
@@ -19,11 +17,14 @@ use leeward_core::model::target_entry::TargetSyntax;
 use leeward_core::plan::selection::{Outage, storages_in_use, unknown_storage_error};
 use leeward_core::plan::storage_endpoint;
 use leeward_core::redact::Resolved;
-use leeward_adapters::s3::{AddressingStyle, S3Location, TlsTrust};
+use leeward_core::suggestion::{Arguments, Flag, Hint, placeholder};
+
+use super::scope::{KeyScope, backup_location, storage_locations, target_storage};
+use super::users::KeyUsers;
+use super::{KeyAction, KeyRequest, KeySettings, KeyStorage, admins};
 use crate::state::Workspace;
 use crate::state::deployment::{ClusterSet, select_one_cluster};
 use crate::state::files::read_ca_file;
-use leeward_core::suggestion::{Arguments, Flag, Hint, placeholder};
 
 /// Returns the scope of the key, and the state of Git. A [`KeyStorage::NewTarget`] needs no
 /// repository.

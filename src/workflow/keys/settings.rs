@@ -9,6 +9,7 @@ use leeward_adapters::kubernetes::KubeOptions;
 use leeward_core::model::cluster::ClusterId;
 use leeward_core::model::config::Config;
 use leeward_core::report::DiagnosisReport;
+
 use crate::state::sites::access_for;
 use crate::state::{BuildOptions, RepositoryOptions};
 

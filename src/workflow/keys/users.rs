@@ -5,10 +5,6 @@
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::KeySettings;
-use super::other_clusters::find_other_clusters;
-use super::scope::target_storage;
-use super::variables::{ResolvedClusters, resolve_clusters};
 use leeward_core::discovery::{Inventory, Root, SecretSources, SecretTree};
 use leeward_core::failure::Failure;
 use leeward_core::fleet::Fleet;
@@ -19,6 +15,11 @@ use leeward_core::model::finding::ids;
 use leeward_core::model::location::canonical_aws_endpoint;
 use leeward_core::model::target::Target;
 use leeward_core::model::target_entry::TargetSyntax;
+
+use super::KeySettings;
+use super::other_clusters::find_other_clusters;
+use super::scope::target_storage;
+use super::variables::{ResolvedClusters, resolve_clusters};
 use crate::state::Workspace;
 use crate::state::deployment::{ClusterSet, apply_flux_changes};
 

@@ -4,10 +4,11 @@
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::KeySettings;
 use leeward_core::failure::Failure;
 use leeward_core::keys::count_deployments;
 use leeward_core::model::cluster::{Cluster, ClusterId};
+
+use super::KeySettings;
 use crate::state::Workspace;
 use crate::state::deployment::ClusterSet;
 

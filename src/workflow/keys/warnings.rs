@@ -1,11 +1,12 @@
 //! The warnings to read before a new key replaces the old one in the Secrets.
 
-use super::context::KeyContext;
-use super::key_file::{self, OLD_KEY_VARIABLE};
+use leeward_adapters::s3::S3Credentials;
 use leeward_core::keys::TargetSecret;
 use leeward_core::redact::Resolved;
 use leeward_core::report::abbreviate_list;
-use leeward_adapters::s3::S3Credentials;
+
+use super::context::KeyContext;
+use super::key_file::{self, OLD_KEY_VARIABLE};
 
 impl KeyContext<'_> {
     pub(super) fn list_warnings(&self) -> Vec<String> {

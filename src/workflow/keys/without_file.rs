@@ -7,6 +7,19 @@
 use std::collections::BTreeMap;
 
 use jiff::SignedDuration;
+use leeward_adapters::errors::to_failure;
+use leeward_adapters::git::Remote;
+use leeward_adapters::s3::{MinioAdmin, S3Credentials};
+use leeward_core::failure::{Failure, external, refused};
+use leeward_core::keys::delivery::Delivery;
+use leeward_core::keys::{ProposedKeyState, ScopedCluster};
+use leeward_core::model::incident::Stage;
+use leeward_core::model::new_key::NewKey;
+use leeward_core::model::path::RepoPath;
+use leeward_core::model::server_key::KeyOrigin;
+use leeward_core::redact::Resolved;
+use leeward_core::report::KeyOperation;
+use leeward_core::suggestion::{Flag, Hint, placeholder};
 use secrecy::{ExposeSecret as _, SecretString};
 
 use super::context::KeyContext;
@@ -16,20 +29,7 @@ use super::owned_keys::{OwnedKeys, digest_of};
 use super::rotation::{Rotation, list_encrypted_files};
 use super::secrets::is_same_key;
 use super::{KeyOutcome, random_key};
-use leeward_adapters::errors::to_failure;
-use leeward_core::failure::{Failure, external, refused};
-use leeward_adapters::git::Remote;
-use leeward_core::keys::delivery::Delivery;
-use leeward_core::keys::{ProposedKeyState, ScopedCluster};
-use leeward_core::model::incident::Stage;
-use leeward_core::model::new_key::NewKey;
-use leeward_core::model::path::RepoPath;
-use leeward_core::model::server_key::KeyOrigin;
-use leeward_core::redact::Resolved;
-use leeward_core::report::KeyOperation;
-use leeward_adapters::s3::{MinioAdmin, S3Credentials};
 use crate::state::incidents::Incidents;
-use leeward_core::suggestion::{Flag, Hint, placeholder};
 use crate::workflow::recovery::ProposedKey;
 
 /// The time that a merged Secret may take to reach its cluster.

@@ -7,19 +7,18 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
 use jiff::Timestamp;
-
+use leeward_adapters::system::atomic_file::{self, WriteMode};
 use leeward_core::failure::{FailureKind, kind_of};
 use leeward_core::model::finding::{Finding, ids};
+use leeward_core::suggestion::{Flag, Hint, placeholder};
+
 use crate::state::config::{ConfigFile, uncommitted_config};
 use crate::state::files::check_empty_folder;
 use crate::state::{Deployment, Workspace};
-use leeward_core::suggestion::{Flag, Hint, placeholder};
-use leeward_adapters::system::atomic_file::{self, WriteMode};
 use crate::workflow::recovery::{
     DirectOptions, ManualOptions, ProvenChanges, RecoveryOutcome, RecoveryRequest, build_report,
     command_after_merge, failure_if_refused, plan_manual_change, plan_recovery,
 };
-
 
 pub(crate) struct PlanRequest {
     pub(crate) recovery: RecoveryRequest,

@@ -4,10 +4,9 @@
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
 
-use super::source::LiveSource;
-use leeward_core::backup_review::{BeforeAndAfter, ClusterChange, Neighbours, OperatorInUse};
 use leeward_adapters::errors::error_messages;
 use leeward_adapters::kubernetes::ListRequest;
+use leeward_core::backup_review::{BeforeAndAfter, ClusterChange, Neighbours, OperatorInUse};
 use leeward_core::model::cluster::Cluster;
 use leeward_core::model::finding::{Finding, ids};
 use leeward_core::model::incident::Incident;
@@ -15,8 +14,10 @@ use leeward_core::model::live::RequestError;
 use leeward_core::model::object::{BACKUP_KIND, PXC_GROUP};
 use leeward_core::model::observed::BackupObject;
 use leeward_core::model::version::Version;
-use crate::state::Deployment;
 use leeward_core::version_check::Crds;
+
+use super::source::LiveSource;
+use crate::state::Deployment;
 
 type BackupList = Result<Vec<BackupObject>, RequestError>;
 

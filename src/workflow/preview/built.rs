@@ -1,13 +1,8 @@
 //! Collects the built roots (deployed folders) of a preview, and separates those that can be compared
 //! with a site from those whose site is not known.
 
-use serde_json::Value;
-
-use super::source::assumed_scope;
-use super::units::{Certainty, Unit};
-use super::unowned::unknown_effect_warning;
-use leeward_core::discovery::Root;
 use leeward_adapters::errors::error_messages;
+use leeward_core::discovery::Root;
 use leeward_core::failure::{Failure, hint_of, kind_of};
 use leeward_core::model::cluster::Cluster;
 use leeward_core::model::finding::{Finding, ids};
@@ -16,6 +11,11 @@ use leeward_core::model::object::ObjectId;
 use leeward_core::model::path::RepoPath;
 use leeward_core::preview::changed_roots::{ChangedRoot, SiteMarks};
 use leeward_core::preview::{self, ReleaseChange, RootChange};
+use serde_json::Value;
+
+use super::source::assumed_scope;
+use super::units::{Certainty, Unit};
+use super::unowned::unknown_effect_warning;
 
 /// The roots that change, with their objects in both revisions.
 #[derive(Default)]

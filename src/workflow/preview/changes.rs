@@ -8,19 +8,13 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use super::built::BuiltChanges;
-use super::live_reader::Prefetch;
-use super::revisions::{MergeObstacle, Revisions, check_newer_base, read_head_config};
-use super::side::{RootBuild, Side};
-use super::units::{Certainty, RootOwners, Unit, list_units};
-use super::unowned::{UnownedChanges, warn_about_secret_variables};
-use leeward_core::backup_review::warn_about_unmanaged_clusters;
 use leeward_adapters::builder::Builder;
-use leeward_core::discovery::{LiveApplications, Owner, Root, Stranding, UnsettledSet};
 use leeward_adapters::errors::error_messages;
-use leeward_core::failure::refused;
 use leeward_adapters::git::Base;
-use leeward_kustomize::restrict::Restrictor;
+use leeward_adapters::threads::parallel;
+use leeward_core::backup_review::warn_about_unmanaged_clusters;
+use leeward_core::discovery::{LiveApplications, Owner, Root, Stranding, UnsettledSet};
+use leeward_core::failure::refused;
 use leeward_core::model::finding::{Finding, ids};
 use leeward_core::model::live::LiveData;
 use leeward_core::model::object::PXC_GROUP;
@@ -31,8 +25,15 @@ use leeward_core::preview::changed_roots::{
     join_moved_releases, list_unread_files, parse_paths, undeployed_files_note,
 };
 use leeward_core::preview::{self, PredictedCluster, ReleaseChange, RootChange};
+use leeward_kustomize::restrict::Restrictor;
+
+use super::built::BuiltChanges;
+use super::live_reader::Prefetch;
+use super::revisions::{MergeObstacle, Revisions, check_newer_base, read_head_config};
+use super::side::{RootBuild, Side};
+use super::units::{Certainty, RootOwners, Unit, list_units};
+use super::unowned::{UnownedChanges, warn_about_secret_variables};
 use crate::state::Workspace;
-use leeward_adapters::threads::parallel;
 
 /// The roots that change, before they are built.
 pub(super) struct DiscoveredChanges {

@@ -6,17 +6,18 @@
 
 use std::collections::BTreeMap;
 
-use super::revisions::Revisions;
-use leeward_core::discovery::follow_moved_root;
 use leeward_adapters::git::{Base, Repository};
-use leeward_kustomize::files::Files as _;
+use leeward_core::discovery::follow_moved_root;
 use leeward_core::model::cluster::Cluster;
 use leeward_core::model::finding::Finding;
 use leeward_core::model::incident::Incident;
 use leeward_core::model::path::RepoPath;
 use leeward_core::preview::changed_roots::ChangedRoot;
-use crate::state::Workspace;
 use leeward_core::verify::{HarmfulRevert, describe_revert_effects, revert_warnings};
+use leeward_kustomize::files::Files as _;
+
+use super::revisions::Revisions;
+use crate::state::Workspace;
 
 struct RevertedIncident {
     /// The incident in the base revision.

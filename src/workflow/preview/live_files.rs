@@ -8,16 +8,16 @@ use std::io::Read as _;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
-use serde_json::Value;
-
 use leeward_core::failure::{Failure, refused};
 use leeward_core::model::live::{ErrorReason, ReadResult, RequestError};
 use leeward_core::model::object::{Object, ObjectId, PXC_GROUP, UnversionedKey};
 use leeward_core::model::shell::kubectl_command_for;
 use leeward_core::model::yaml;
 use leeward_core::redact::secret_filter;
-use crate::state::files::{decode_text, read_text};
 use leeward_core::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
+use serde_json::Value;
+
+use crate::state::files::{decode_text, read_text};
 
 const MAX_FILE_MIB: u64 = 256;
 const MAX_FILE_BYTES: u64 = MAX_FILE_MIB * 1024 * 1024;

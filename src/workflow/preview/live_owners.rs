@@ -5,18 +5,19 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::LiveOptions;
-use super::source::LiveSource;
-use leeward_core::discovery::{LiveApplications, UnsettledSet};
 use leeward_adapters::errors::to_external_failure;
-use leeward_core::failure::Failure;
 use leeward_adapters::kubernetes::ReadDetail;
+use leeward_adapters::threads::parallel;
+use leeward_core::discovery::{LiveApplications, UnsettledSet};
+use leeward_core::failure::Failure;
 use leeward_core::model::config::Config;
 use leeward_core::model::finding::{Finding, ids};
 use leeward_core::model::live::ReadResult;
 use leeward_core::model::object::ObjectId;
 use leeward_core::preview::changed_roots::ChangedRoot;
-use leeward_adapters::threads::parallel;
+
+use super::LiveOptions;
+use super::source::LiveSource;
 
 /// The generated Applications of all sites.
 #[derive(Default)]

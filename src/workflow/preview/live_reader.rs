@@ -7,21 +7,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde_json::Value;
-
-use super::backups::BackupReader;
-use super::restores::RestoreReader;
-use super::source::{LiveSource, SchemaDocuments};
-use super::{LiveOptions, SecretAccess};
+use leeward_adapters::kubernetes::{DryRunRequest, ReadDetail};
+use leeward_adapters::threads::parallel;
 use leeward_core::backup_review::{ClusterChange, ReviewFacts};
 use leeward_core::integrity::RestoreVersions;
-use leeward_adapters::kubernetes::{DryRunRequest, ReadDetail};
 use leeward_core::model::cluster::ClusterId;
 use leeward_core::model::finding::{Finding, ids};
 use leeward_core::model::live::{ErrorReason, LiveData, ReadResult, RequestError, ResourceScope};
 use leeward_core::model::object::{Object, ObjectId, PXC_GROUP};
 use leeward_core::model::version::Version;
-use leeward_core::preview::DeclaredSecrets;
 use leeward_core::preview::changed_roots::{
     ChangedRoot, SiteMarks, add_handover_warnings, note_owner_of_shared_root,
     remove_roots_of_other_sites,
@@ -29,13 +23,18 @@ use leeward_core::preview::changed_roots::{
 use leeward_core::preview::restore::PendingRestore;
 use leeward_core::preview::schema::{KindSchema, spelling};
 use leeward_core::preview::{
-    self, ApplyMethod, MergeTarget, PreviewOptions, ReleaseChange, RootChange, RootController,
-    RootPreview, SecretReading, SharedPreviewData, preview_among,
+    self, ApplyMethod, DeclaredSecrets, MergeTarget, PreviewOptions, ReleaseChange, RootChange,
+    RootController, RootPreview, SecretReading, SharedPreviewData, preview_root,
 };
-use crate::state::Deployment;
 use leeward_core::suggestion::{Arguments, Flag, Hint};
-use leeward_adapters::threads::parallel;
 use leeward_core::version_check::Crds;
+use serde_json::Value;
+
+use super::backups::BackupReader;
+use super::restores::RestoreReader;
+use super::source::{LiveSource, SchemaDocuments};
+use super::{LiveOptions, SecretAccess};
+use crate::state::Deployment;
 
 pub(super) struct LiveReader {
     pub(super) source: LiveSource,
@@ -165,7 +164,7 @@ impl LiveReader {
             &options,
         );
         let mut roots = parallel::map_on_cores(&roots_with_controllers, |(built, controller)| {
-            preview_among(built, controller, &live, &options, &shared)
+            preview_root(built, controller, &live, &options, &shared)
         });
         let document = live.openapi_documents.get(&format!("{PXC_GROUP}/v1"));
         let crds = document.map_or_default(Crds::from_openapi);

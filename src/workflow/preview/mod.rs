@@ -22,19 +22,16 @@ mod units;
 mod unowned;
 mod variables;
 
-
-pub(crate) use request::{LiveOptions, PreviewRequest, SecretAccess};
-
 use jiff::Timestamp;
-
+use leeward_adapters::git::{Base, BaseBranch};
 use leeward_core::discovery::LiveApplications;
 use leeward_core::failure::{Failure, refused};
 use leeward_core::fleet::Fleet;
-use leeward_adapters::git::{Base, BaseBranch};
 use leeward_core::model::config::Config;
 use leeward_core::preview::MergeTarget;
 use leeward_core::preview::changed_roots::select_clusters;
 use leeward_core::report::{NamedCommit, PreviewReport, PreviewSummary};
+
 use crate::state::Workspace;
 use crate::state::config::config_or_warning;
 use crate::workflow::shared::root_contexts;
@@ -43,6 +40,7 @@ use built::BuiltChanges;
 use changes::DiscoveredChanges;
 use live_owners::LiveOwners;
 use live_reader::LiveReader;
+pub(crate) use request::{LiveOptions, PreviewRequest, SecretAccess};
 use restores::RestoreReader;
 use revisions::{Revisions, conflict_warning, find_conflict, resolve_revisions};
 use sites::SitePreviewer;

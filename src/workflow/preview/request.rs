@@ -3,8 +3,9 @@
 use std::path::PathBuf;
 
 use leeward_adapters::kubernetes::KubeOptions;
-use leeward_kustomize::restrict::Restrictor;
 use leeward_core::preview::ApplyMethod;
+use leeward_kustomize::restrict::Restrictor;
+
 use crate::state::{BuildOptions, RepositoryOptions};
 
 #[derive(Debug, Clone)]

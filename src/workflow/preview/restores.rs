@@ -5,12 +5,9 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use jiff::Timestamp;
-
-use super::source::LiveSource;
-use super::{LiveOptions, SecretAccess};
+use leeward_adapters::kubernetes::{KubeClient, ListRequest};
 use leeward_core::discovery::Root;
 use leeward_core::integrity::{RestoreVersions, operator_image_version};
-use leeward_adapters::kubernetes::{KubeClient, ListRequest};
 use leeward_core::model::backup::{BackupSpec, PitrSpec, Storage};
 use leeward_core::model::cluster::{Cluster, ClusterId};
 use leeward_core::model::live::{ErrorReason, LiveData, RequestError};
@@ -20,11 +17,13 @@ use leeward_core::model::version::Version;
 use leeward_core::preview::restore::{
     BackupLocation, BucketEvidence, DeclaredCluster, KnownCluster, PendingRestore, RestoreEvidence,
 };
-use crate::state::Deployment;
-use crate::state::ProbeCache;
-use crate::state::sites::ClusterStorages;
 use leeward_core::suggestion::{Flag, Hint};
 use leeward_core::version_check::Crds;
+
+use super::source::LiveSource;
+use super::{LiveOptions, SecretAccess};
+use crate::state::sites::ClusterStorages;
+use crate::state::{Deployment, ProbeCache};
 use crate::workflow::shared::integrity::{
     BackupChecker, CheckOptions, StorageKeys, list_operator_pods,
 };

@@ -2,19 +2,20 @@
 
 use std::collections::BTreeSet;
 
-use super::PreviewRequest;
 use leeward_adapters::errors::to_failure;
-use leeward_core::failure::{Failure, refused};
 use leeward_adapters::git::{Base, MergeResult, Repository, Tree};
-use leeward_kustomize::restrict::Restrictor;
+use leeward_core::failure::{Failure, refused};
 use leeward_core::model::config::LoadRestrictor;
 use leeward_core::model::finding::{Finding, ids};
 use leeward_core::model::name::abbreviate_list;
 use leeward_core::model::path::RepoPath;
 use leeward_core::preview::changed_roots::is_touched;
 use leeward_core::redact::redact_url_credentials;
-use crate::state::config::read_committed_config;
 use leeward_core::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
+use leeward_kustomize::restrict::Restrictor;
+
+use super::PreviewRequest;
+use crate::state::config::read_committed_config;
 
 pub(super) struct Revisions {
     /// The state before the change: the tip of the base branch.

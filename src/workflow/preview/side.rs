@@ -7,20 +7,20 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use memchr::memmem;
-
 use leeward_adapters::builder::{BuildOutput, Builder};
+use leeward_adapters::git::Tree;
 use leeward_core::discovery::kustomization::find_in_folder;
 use leeward_core::discovery::{
     self, BuildSettings, Deployers, Root, SiteOwner, UnmanagedCluster, UnownedFile,
 };
 use leeward_core::failure::{FailureKind, kind_of, refused};
-use leeward_adapters::git::Tree;
-use leeward_kustomize::files::{Entry, Files as _};
-use leeward_kustomize::restrict::Restrictor;
 use leeward_core::model::cluster::Cluster;
 use leeward_core::model::object::{Object, PXC_KIND};
 use leeward_core::model::path::RepoPath;
+use leeward_kustomize::files::{Entry, Files as _};
+use leeward_kustomize::restrict::Restrictor;
+use memchr::memmem;
+
 use crate::state::Deployment;
 use crate::state::deployment::{apply_flux_changes, build_manifests, read_clusters};
 

@@ -3,12 +3,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::LiveOptions;
-use super::backups::BackupReader;
-use super::live_owners::LiveOwners;
-use super::live_reader::{LiveReader, Prefetch};
-use super::restores::RestoreReader;
-use super::source::LiveSource;
 use leeward_adapters::errors;
 use leeward_core::failure::{Failure, external};
 use leeward_core::fleet::{Fleet, IdentityMismatch};
@@ -17,8 +11,15 @@ use leeward_core::model::finding::{Finding, ids};
 use leeward_core::model::path::RepoPath;
 use leeward_core::preview::changed_roots::{ChangedRoot, SiteMarks};
 use leeward_core::preview::{MergeTarget, RootPreview};
-use crate::state::sites;
 use leeward_core::suggestion::{Arguments, Flag, Hint, placeholder};
+
+use super::LiveOptions;
+use super::backups::BackupReader;
+use super::live_owners::LiveOwners;
+use super::live_reader::{LiveReader, Prefetch};
+use super::restores::RestoreReader;
+use super::source::LiveSource;
+use crate::state::sites;
 use crate::workflow::shared::root_contexts::RootContext;
 
 /// The previews from all sites.

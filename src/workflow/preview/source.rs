@@ -2,14 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use leeward_adapters::kubernetes::{DryRunRequest, ReadDetail, ReadRequest};
+use leeward_core::model::live::{ErrorReason, ReadResult, RequestError, ResourceScope};
+use leeward_core::model::object::ObjectId;
+use leeward_kustomize::Gvk;
 use serde_json::Value;
 
 use super::LiveOptions;
 use super::live_files::LiveFiles;
-use leeward_adapters::kubernetes::{DryRunRequest, ReadDetail, ReadRequest};
-use leeward_kustomize::Gvk;
-use leeward_core::model::live::{ErrorReason, ReadResult, RequestError, ResourceScope};
-use leeward_core::model::object::ObjectId;
 use crate::state::Sites;
 use crate::state::sites::Connection;
 

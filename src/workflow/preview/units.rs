@@ -3,12 +3,13 @@
 
 use std::collections::BTreeSet;
 
-use super::side::Side;
 use leeward_adapters::builder::Builder;
 use leeward_core::discovery::{Owner, Root, SiteOwner, Stranding};
 use leeward_core::failure::{FailureKind, kind_of};
 use leeward_core::model::path::RepoPath;
 use leeward_core::preview::changed_roots::{OwnerPair, pair_owners};
+
+use super::side::Side;
 
 /// How well it is known that a root is deployed.
 #[derive(Clone, PartialEq)]

@@ -5,13 +5,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 
-use serde_json::json;
-
-use super::side::Side;
-use super::units::{Certainty, Unit};
-use leeward_core::discovery::{Root, UnownedFile};
 use leeward_adapters::errors::error_messages;
-use leeward_kustomize::encoding::lossy_text;
+use leeward_core::discovery::{Root, UnownedFile};
 use leeward_core::model::finding::{Finding, Level, ids};
 use leeward_core::model::helm::FileDocument;
 use leeward_core::model::name::abbreviate_list;
@@ -20,6 +15,11 @@ use leeward_core::model::path::RepoPath;
 use leeward_core::model::yaml;
 use leeward_core::preview::RootChange;
 use leeward_core::preview::changed_roots::ChangedRoot;
+use leeward_kustomize::encoding::lossy_text;
+use serde_json::json;
+
+use super::side::Side;
+use super::units::{Certainty, Unit};
 
 /// The effect of the changed files that are outside the builds of all known owners.
 #[derive(Default)]

@@ -1,7 +1,8 @@
 //! Turns the warnings about unset variables into notes if the Flux in Git accepts such variables.
 
-use leeward_kustomize::files::{Entry, Files as _};
 use leeward_core::preview::{FluxInGit, RootPreview};
+use leeward_kustomize::files::{Entry, Files as _};
+
 use crate::state::Deployment;
 
 pub(super) fn accept_unset_variables(

@@ -2,7 +2,6 @@
 //! flags, so the caller has to check that a plan with these options gives the branch.
 
 use leeward_adapters::git::{Base, Commit};
-use leeward_kustomize::files::Files as _;
 use leeward_core::model::incident::{Action, FoundIncident, Stage};
 use leeward_core::model::repair::RepairSettings;
 use leeward_core::model::setting::Setting;
@@ -11,6 +10,8 @@ use leeward_core::model::target_entry::TargetSyntax;
 use leeward_core::plan::{StorageScope, target_from_patch};
 use leeward_core::render::json_patch;
 use leeward_core::render::overlay::ActivationMethod;
+use leeward_kustomize::files::Files as _;
+
 use crate::state::Workspace;
 use crate::state::incidents::read_overlays;
 use crate::workflow::recovery::{KeyOptions, RecoveryRequest};

@@ -6,16 +6,16 @@
 
 use anyhow::Context as _;
 use jiff::Timestamp;
+use leeward_adapters::errors::to_external_failure;
+use leeward_adapters::git::{BranchUpdate, Commit, CommitRequest, Remote, Repository, Signing};
+use leeward_core::failure::{Failure, refused};
+use leeward_core::report::ProposalReport;
+use leeward_core::suggestion::{Flag, Hint, placeholder};
 
 use super::PushOptions;
 use super::message::commit_message;
-use leeward_adapters::errors::to_external_failure;
-use leeward_core::failure::{Failure, refused};
-use leeward_adapters::git::{BranchUpdate, Commit, CommitRequest, Remote, Repository, Signing};
-use leeward_core::report::ProposalReport;
 use crate::state::changes::with_changes;
 use crate::state::incidents::branch_name;
-use leeward_core::suggestion::{Flag, Hint, placeholder};
 use crate::workflow::recovery::{Recovery, RecoveryRequest};
 use crate::workflow::shared::forges::{connect, detect_project};
 

@@ -5,6 +5,7 @@ use leeward_core::model::finding::Finding;
 use leeward_core::model::incident::Stage;
 use leeward_core::plan::destination::is_destination_result;
 use leeward_core::report::{PlanReport, PreviewReport, PullRequestBody, SavedEvidence};
+
 use crate::workflow::recovery::{
     ClusterFindings, Recovery, RecoveryRequest, pull_request_follow_up,
 };

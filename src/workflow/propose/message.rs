@@ -3,6 +3,7 @@
 use leeward_core::model::incident::{Action, Stage};
 use leeward_core::plan::Plan;
 use leeward_core::redact::Resolved;
+
 use crate::workflow::recovery::{Recovery, RecoveryRequest, build_report};
 
 pub(super) fn commit_message(recovery: &Recovery, request: &RecoveryRequest) -> String {

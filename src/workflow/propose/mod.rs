@@ -16,13 +16,13 @@ use std::path::PathBuf;
 
 use anyhow::Context as _;
 use jiff::Timestamp;
-
 use leeward_adapters::errors::to_external_failure;
 use leeward_adapters::forge::PullRequestState;
 use leeward_adapters::git::Signing;
 use leeward_core::redact;
-use crate::state::Workspace;
 use leeward_core::suggestion::{Flag, Hint, Subcommand, SuggestedCommand};
+
+use crate::state::Workspace;
 use crate::workflow::recovery::{
     ClusterFindings, ProposedKey, RecoveryOutcome, RecoveryRequest, build_report,
     command_after_merge, failure_if_refused, plan_recovery,
@@ -32,8 +32,6 @@ use commit::{CommitMode, commit_recovery, proposal_branch};
 use preview::preview_merge;
 use pull_request::PullRequestUpdate;
 use push::{PushResult, push_recovery, resolve_remote_base};
-
-
 pub(crate) use refresh::{OpenProposal, Replanned};
 pub(crate) use request::{ProposeRequest, PullRequestOptions, PushOptions};
 

@@ -2,10 +2,11 @@
 
 use std::path::PathBuf;
 
-use super::PushOptions;
 use leeward_adapters::errors::error_messages;
 use leeward_adapters::kubernetes::KubeOptions;
 use leeward_core::report::{PreviewReport, ProposalReport};
+
+use super::PushOptions;
 use crate::state::{RepositoryOptions, Workspace};
 use crate::workflow::preview::{self, LiveOptions, PreviewRequest};
 use crate::workflow::recovery::{ProvenChanges, Recovery, RecoveryRequest};

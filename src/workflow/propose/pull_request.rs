@@ -3,14 +3,15 @@
 //! A closed pull request for the same plan stays closed unless the user asks to reopen it. If the
 //! forge fails, the branch stays pushed.
 
-use super::commit::proposal_branch;
-use super::description::{Description, collect_evidence, marker_of};
-use super::{PullRequestOptions, PushOptions};
 use leeward_adapters::forge::{
     Forge, PullRequestAction, PullRequestOutcome, PullRequestSpec, PullRequestState, ReopenPolicy,
 };
 use leeward_adapters::git::{Remote, Repository};
 use leeward_core::report::{PlanReport, PreviewReport, ProposalReport};
+
+use super::commit::proposal_branch;
+use super::description::{Description, collect_evidence, marker_of};
+use super::{PullRequestOptions, PushOptions};
 use crate::workflow::recovery::{ClusterFindings, ProvenChanges, Recovery, RecoveryRequest};
 use crate::workflow::shared::forges::{connect, detect_project, pull_request_result};
 

@@ -5,17 +5,17 @@ use std::collections::BTreeMap;
 
 use anyhow::Context as _;
 use jiff::Timestamp;
-
-use super::PushOptions;
-use super::commit::{CommitMode, commit_recovery, proposal_branch};
-use leeward_core::failure::{Failure, refused};
 use leeward_adapters::git::{
     Commit, PUSH_ATTEMPTS, PushCandidate, PushDestination, PushOutcome, Remote, Repository, Signing,
 };
+use leeward_core::failure::{Failure, refused};
 use leeward_core::report::ProposalReport;
+use leeward_core::suggestion::Flag;
+
+use super::PushOptions;
+use super::commit::{CommitMode, commit_recovery, proposal_branch};
 use crate::state::Workspace;
 use crate::state::config::config_text;
-use leeward_core::suggestion::Flag;
 use crate::workflow::recovery::{
     ProposedKey, Recovery, RecoveryRequest, failure_if_refused, plan_with_key,
 };

@@ -12,21 +12,21 @@
 use std::collections::BTreeMap;
 
 use jiff::Timestamp;
+use leeward_adapters::errors::to_failure;
+use leeward_adapters::forge::{Forge, ForgeKind, PullRequest};
+use leeward_adapters::git::{
+    BranchMerge, BranchUpdate, Commit, CommitRequest, PreparedCommit, Remote, Signing, Tree,
+};
+use leeward_core::failure::{Failure, FailureKind, refused};
+use leeward_core::model::incident::Incident;
+use leeward_core::report::SavedEvidence;
+use leeward_core::suggestion::Flag;
 
 use super::branch_options::BranchFiles;
 use super::description::{Description, marker_of};
 use super::message::commit_message;
 use super::preview::preview_commit;
-use leeward_adapters::errors::to_failure;
-use leeward_core::failure::{Failure, FailureKind, refused};
-use leeward_adapters::forge::{Forge, ForgeKind, PullRequest};
-use leeward_adapters::git::{
-    BranchMerge, BranchUpdate, Commit, CommitRequest, PreparedCommit, Remote, Signing, Tree,
-};
-use leeward_core::model::incident::Incident;
-use leeward_core::report::SavedEvidence;
 use crate::state::Workspace;
-use leeward_core::suggestion::Flag;
 use crate::workflow::recovery::{
     Recovery, RecoveryRequest, build_report, failure_if_refused, replan_recovery,
 };

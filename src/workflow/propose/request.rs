@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use leeward_adapters::forge;
 use leeward_adapters::git::Signing;
+
 use crate::workflow::recovery::RecoveryRequest;
 
 pub(crate) struct ProposeRequest {

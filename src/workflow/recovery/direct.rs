@@ -2,13 +2,16 @@
 
 use std::collections::BTreeMap;
 
-use super::Recovery;
-use leeward_core::direct_script::{DirectScript, Kubectl, Parents, Suspender, check_changes_cluster};
-use leeward_core::discovery;
 use leeward_adapters::kubernetes::KubeOptions;
+use leeward_core::direct_script::{
+    DirectScript, Kubectl, Parents, Suspender, check_changes_cluster,
+};
+use leeward_core::discovery;
+use leeward_core::suggestion::SuggestedCommand;
+
+use super::Recovery;
 use crate::state::deployment::read_clusters;
 use crate::state::sites::access_for;
-use leeward_core::suggestion::SuggestedCommand;
 
 /// The inputs of the script besides the plan.
 pub(crate) struct DirectOptions<'a> {

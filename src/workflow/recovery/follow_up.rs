@@ -1,17 +1,18 @@
 //! Collects the access and the keys for the commands that follow a recovery.
 
-use super::Recovery;
-use super::request::RecoveryRequest;
 use leeward_adapters::forge::ForgeKind;
 use leeward_adapters::kubernetes::KubeOptions;
 use leeward_core::lifecycle;
 use leeward_core::model::cluster::ClusterId;
+use leeward_core::next_step::Keys;
 use leeward_core::next_step::recovery::step_after_merge;
-use leeward_core::next_step::{Keys};
 use leeward_core::plan::ClusterPlan;
 use leeward_core::report::FollowUp;
-use crate::state::RepositoryOptions;
 use leeward_core::suggestion::{Arguments, Flag, Hint, SuggestedCommand, placeholder};
+
+use super::Recovery;
+use super::request::RecoveryRequest;
+use crate::state::RepositoryOptions;
 
 /// The most clusters that a command in a pull request names one by one.
 const MAX_NAMED_CLUSTERS: usize = 5;

@@ -37,15 +37,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use jiff::Timestamp;
-
 use leeward_adapters::builder::BuildOutput;
-use leeward_core::discovery::Root;
 use leeward_adapters::git::Tree;
+use leeward_core::discovery::Root;
 use leeward_core::model::cluster::ClusterId;
 use leeward_core::model::finding::Finding;
 use leeward_core::model::incident::Stage;
 use leeward_core::model::path::RepoPath;
 use leeward_core::plan::{self, Plan};
+
 use crate::state::Workspace;
 use crate::state::changes::with_changes;
 use crate::workflow::shared::forges::is_on_forge;
@@ -59,42 +59,42 @@ use checks::left_behind::find_left_behind;
 use checks::neighbours::Neighbours;
 use checks::nested_roots::refuse_roots_in_plain_folders;
 use cleanup::prove_cleanup;
+pub(crate) use direct::DirectOptions;
 use evidence::destination::DestinationEvidence;
 use evidence::leftovers::review_leftovers;
 use evidence::live_backups::LiveBackups;
 use evidence::provenance::find_provenances;
 use evidence::site::check_sites;
+pub(crate) use follow_up::{command_after_merge, pull_request_follow_up};
 use inputs::{collect_subjects, planner_request};
+pub(crate) use manual::{
+    LiveSurvey, ManualOptions, WatchedCluster, plan_manual_change, rehearse_manual_change,
+};
+pub(crate) use new_key::{EncryptedFile, ProposedKey};
 use overlay::ineffective::IneffectiveOverlays;
 use overlay::owner_override::OwnerOverride;
 use overlay::prove_overlays;
 use plain_folder::cleanup::remove_created_kustomizations;
 use plain_folder::describe_conversions;
+pub(crate) use planned::{ClusterFindings, Recovery};
 use plans_by_root::group_by_root;
-use selection::buffer::{resolve_requested_incident, start_at_buffer};
-use selection::clusters::select_clusters;
-use selection::incident::resolve_incident;
-use selection::repair::narrow_to_repairable;
-use selection::target::choose_target;
-
-pub(crate) use direct::DirectOptions;
-pub(crate) use follow_up::{command_after_merge, pull_request_follow_up};
-pub(crate) use manual::ManualOptions;
-pub(crate) use manual::{LiveSurvey, WatchedCluster, plan_manual_change, rehearse_manual_change};
-pub(crate) use new_key::{EncryptedFile, ProposedKey};
-pub(crate) use planned::ClusterFindings;
-pub(crate) use planned::Recovery;
 pub(crate) use proven_changes::ProvenChanges;
-pub(crate) use rehearsal::{Rehearsal, RehearsedCluster, rehearse};
-pub(crate) use rehearsal::{ServerFailure, ServerFailures, rehearse_failures};
+pub(crate) use rehearsal::{
+    Rehearsal, RehearsedCluster, ServerFailure, ServerFailures, rehearse, rehearse_failures,
+};
 pub(crate) use report::{RecoveryOutcome, build_report, failure_if_refused};
 pub(crate) use request::{
     IncidentOptions, KeyOptions, RecoveryRequest, RepairOptions, SavedVerdict, SelectionOptions,
     TargetOptions,
 };
 pub(crate) use rerun::RecoveryFlags;
+use selection::buffer::{resolve_requested_incident, start_at_buffer};
+use selection::clusters::select_clusters;
 pub(crate) use selection::diagnosis::SavedDiagnosis;
-pub(crate) use selection::undecided::{MissingOption,   Undecided};
+use selection::incident::resolve_incident;
+use selection::repair::narrow_to_repairable;
+use selection::target::choose_target;
+pub(crate) use selection::undecided::{MissingOption, Undecided};
 
 /// Plans, renders and proves a recovery.
 ///

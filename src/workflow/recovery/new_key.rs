@@ -6,21 +6,21 @@
 use std::collections::BTreeMap;
 
 use jiff::Timestamp;
+use leeward_adapters::git::Commit;
+use leeward_core::failure::{Failure, refused};
+use leeward_core::model::incident::{Incident, Stage};
+use leeward_core::model::new_key::NewKey;
+use leeward_core::model::path::RepoPath;
+use leeward_core::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand, placeholder};
+use leeward_kustomize::files::Files as _;
 
 use super::base::PlanContext;
 use super::selection::incident::ResolvedIncident;
 use super::selection::selected::SelectedCluster;
 use super::{ProvenChanges, Recovery};
-use leeward_core::failure::{Failure, refused};
-use leeward_adapters::git::Commit;
-use leeward_kustomize::files::Files as _;
-use leeward_core::model::incident::{Incident, Stage};
-use leeward_core::model::new_key::NewKey;
-use leeward_core::model::path::RepoPath;
 use crate::state::Deployment;
 use crate::state::changes::FileChanges;
 use crate::state::incidents::branch_name;
-use leeward_core::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand, placeholder};
 
 /// A key to propose, in encrypted form only.
 pub(crate) struct ProposedKey {

@@ -4,13 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use jiff::Timestamp;
-
-use super::checks::branch::BranchHead;
-use super::checks::neighbours::Neighbours;
-use super::proven_changes::ProvenChanges;
 use leeward_adapters::builder::{BuildOutput, Builder};
-use leeward_core::discovery::Root;
 use leeward_adapters::git::Base;
+use leeward_core::discovery::Root;
 use leeward_core::model::cluster::ClusterId;
 use leeward_core::model::config::Config;
 use leeward_core::model::finding::Finding;
@@ -19,6 +15,10 @@ use leeward_core::model::observed::Meta;
 use leeward_core::model::repair::RepairedSetting;
 use leeward_core::plan::Plan;
 use leeward_core::report::ClockReport;
+
+use super::checks::branch::BranchHead;
+use super::checks::neighbours::Neighbours;
+use super::proven_changes::ProvenChanges;
 use crate::state::Deployment;
 
 /// A planned recovery, with its files unless the plan is refused.

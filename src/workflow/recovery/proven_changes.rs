@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use super::overlay::editor::RebuiltCluster;
 use leeward_core::model::path::RepoPath;
+
+use super::overlay::editor::RebuiltCluster;
 use crate::state::changes::FileChanges;
 
 /// File changes whose build matches the plan.

@@ -1,17 +1,12 @@
 //! Builds the report of a recovery, with every value that could be a secret redacted.
 
-use super::follow_up::carry_flags;
-use super::overlay::editor::RebuiltCluster;
-use super::request::RecoveryRequest;
-use super::{ProvenChanges, Recovery};
 use leeward_core::failure::{Failure, refused};
 use leeward_core::lifecycle::IncidentState;
 use leeward_core::model::backup::Schedule;
 use leeward_core::model::finding::{Finding, Level, ids};
 use leeward_core::model::path::RepoPath;
 use leeward_core::plan::ClusterPlan;
-use leeward_core::redact::sanitize_line;
-use leeward_core::redact::{self, Redactor, secret_values};
+use leeward_core::redact::{self, Redactor, sanitize_line, secret_values};
 use leeward_core::render::overlay::ActivationMethod;
 use leeward_core::render::proof::CONDITIONS;
 use leeward_core::report::{
@@ -19,6 +14,11 @@ use leeward_core::report::{
     RefusalReport,
 };
 use leeward_core::suggestion::Flag;
+
+use super::follow_up::carry_flags;
+use super::overlay::editor::RebuiltCluster;
+use super::request::RecoveryRequest;
+use super::{ProvenChanges, Recovery};
 
 /// The result of the `plan` and `propose` workflows.
 pub(crate) struct RecoveryOutcome {
@@ -279,7 +279,10 @@ fn describe_files(proven: &ProvenChanges) -> Vec<ChangedFileReport> {
 
 /// Returns the failure for a refused plan. If only some clusters are refused, the hint proposes the
 /// others.
-pub(crate) fn failure_if_refused(recovery: &Recovery, request: &RecoveryRequest) -> Option<Failure> {
+pub(crate) fn failure_if_refused(
+    recovery: &Recovery,
+    request: &RecoveryRequest,
+) -> Option<Failure> {
     let plans = &recovery.plan.clusters;
     let first_refused = plans.iter().find(|plan| plan.is_refused())?;
     let finding = first_refused

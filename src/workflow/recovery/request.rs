@@ -5,11 +5,7 @@
 use std::path::PathBuf;
 
 use jiff::civil::Date;
-
-use super::rerun::RecoveryFlags;
-use super::selection::diagnosis::SavedDiagnosis;
 use leeward_adapters::kubernetes::KubeOptions;
-use leeward_kustomize::restrict::Restrictor;
 use leeward_core::model::cluster::ClusterId;
 use leeward_core::model::config::LoadRestrictor;
 use leeward_core::model::incident::{Action, Stage};
@@ -20,6 +16,10 @@ use leeward_core::model::version::Version;
 use leeward_core::plan::StorageScope;
 use leeward_core::render::overlay::ActivationMethod;
 use leeward_core::report::VerdictReport;
+use leeward_kustomize::restrict::Restrictor;
+
+use super::rerun::RecoveryFlags;
+use super::selection::diagnosis::SavedDiagnosis;
 use crate::state::config::ConfigFile;
 use crate::state::{BuildOptions, RepositoryOptions};
 

@@ -1,10 +1,11 @@
 //! Repeats a request as a `plan` or `propose` command.
 
-use super::request::RecoveryRequest;
 use leeward_core::model::cluster::ClusterId;
 use leeward_core::redact;
-use crate::state::RepositoryOptions;
 use leeward_core::suggestion::{Arguments, Flag, Subcommand, SuggestedCommand};
+
+use super::request::RecoveryRequest;
+use crate::state::RepositoryOptions;
 
 /// The flags that repeat a request, except for `--repo`, `--base` and `--config`, which workflows
 /// may change.

@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::subject::SetupSubject;
 use leeward_adapters::errors::to_external_failure;
+use leeward_adapters::kubernetes::{KubeClient, KubeOptions};
+use leeward_adapters::threads::parallel;
 use leeward_core::failure::{Failure, refused};
 use leeward_core::fleet::Fleet;
-use leeward_adapters::kubernetes::{KubeClient, KubeOptions};
 use leeward_core::model::cluster::ClusterId;
 use leeward_core::model::finding::{Finding, ids};
 use leeward_core::model::live::ReadResult;
@@ -15,9 +15,10 @@ use leeward_core::model::name::closest_name;
 use leeward_core::model::observed::ClusterState;
 use leeward_core::report::abbreviate_list;
 use leeward_core::setup::{ContextChoice, ContextSource, Sighting, choose_contexts};
-use crate::state::sites::{SiteListing, check_identity, cluster_request};
 use leeward_core::suggestion::{Flag, Hint, placeholder};
-use leeward_adapters::threads::parallel;
+
+use super::subject::SetupSubject;
+use crate::state::sites::{SiteListing, check_identity, cluster_request};
 
 /// The most contexts that are read without being named. Each may start a credential plugin.
 const MAX_UNNAMED_CONTEXTS: usize = 32;

@@ -3,15 +3,16 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use super::jobs::has_overlay;
-use super::rbac::Sites;
-use super::subject::SetupSubject;
 use leeward_core::model::config::Config;
 use leeward_core::model::drill_settings::DrillSettings;
 use leeward_core::model::finding::ids;
 use leeward_core::render::rbac::{DrillDeployment, render_drill_manifests};
 use leeward_core::render::setup::CronJobSet;
 use leeward_core::setup::{DrillSite, check_drill_settings};
+
+use super::jobs::has_overlay;
+use super::rbac::Sites;
+use super::subject::SetupSubject;
 
 /// The manifests of each site with drills, by context.
 pub(super) type DrillManifests<'a> = BTreeMap<Option<&'a str>, String>;

@@ -2,13 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use super::step::step;
 use leeward_core::drill::{install_operator_command, supports_drills};
 use leeward_core::model::cluster::Cluster;
 use leeward_core::model::drill_settings::DrillSettings;
 use leeward_core::model::version::Version;
 use leeward_core::report::{Requirement, RequirementKind, SetupStep, abbreviate_list};
 use leeward_core::suggestion::{Flag, SuggestedCommand, placeholder};
+
+use super::step::step;
 
 pub(super) fn requirements(settings: &DrillSettings, account_namespace: &str) -> Vec<Requirement> {
     let namespace = &settings.namespace;

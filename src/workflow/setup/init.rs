@@ -6,6 +6,27 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
+use leeward_adapters::forge::ForgeKind;
+use leeward_adapters::net::download;
+use leeward_core::failure::refused;
+use leeward_core::fleet::context_hint;
+use leeward_core::model::config::{Config, ForgeName};
+use leeward_core::model::finding::{Finding, ids};
+use leeward_core::model::git_address::GitAddress;
+use leeward_core::render::rbac::{SiteRoles, render_manifests};
+use leeward_core::render::setup::{
+    CRONJOB_FILE, CronJob, CronJobSet, NewFile, Pipeline, add_declarations,
+    render_config_with_buffers, render_scheduled_cronjob, render_scheduled_pipeline,
+};
+use leeward_core::report::{FileOutcome, FindingReport, InitFile, InitReport, SourceReport};
+use leeward_core::setup::{
+    Account, AdvanceSchedule, BufferDraft, CiSystem, ContextChoice, ContextSource, DeployedKinds,
+    GITLAB_ENTRY_FILE, GITLAB_JOBS_FILE, InstallStatus, Interval, PinnedArchive, Program,
+    ReleaseUrl, Scheduler, gitlab_stage, namespace_access, parse_branch, warn_deployed_top_folder,
+    warn_ignored_schedule, warn_internal_storages, warn_plain_folders,
+};
+use leeward_core::source_proof::Declaration;
+use leeward_core::suggestion::{Flag, Hint, placeholder};
 use sha2::{Digest as _, Sha256};
 
 use super::contexts::{ContextSearch, find_contexts, find_other_sites};
@@ -22,29 +43,8 @@ use super::settlement::Settlement;
 use super::steps::{SetupState, WrittenCronJob, WrittenDraft, WrittenPipeline};
 use super::subject::SetupSubject;
 use super::work_tree::write_files;
-use leeward_core::failure::refused;
-use leeward_core::fleet::context_hint;
-use leeward_adapters::forge::ForgeKind;
-use leeward_core::model::config::{Config, ForgeName};
-use leeward_core::model::finding::{Finding, ids};
-use leeward_core::model::git_address::GitAddress;
-use leeward_adapters::net::download;
-use leeward_core::render::rbac::{SiteRoles, render_manifests};
-use leeward_core::render::setup::{
-    CRONJOB_FILE, CronJob, CronJobSet, NewFile, Pipeline, add_declarations,
-    render_config_with_buffers, render_scheduled_cronjob, render_scheduled_pipeline,
-};
-use leeward_core::report::{FileOutcome, FindingReport, InitFile, InitReport, SourceReport};
-use leeward_core::setup::{
-    Account, AdvanceSchedule, BufferDraft, CiSystem, ContextChoice, ContextSource, DeployedKinds,
-    GITLAB_ENTRY_FILE, GITLAB_JOBS_FILE, InstallStatus, Interval, PinnedArchive, Program,
-    ReleaseUrl, Scheduler, gitlab_stage, namespace_access, parse_branch, warn_deployed_top_folder,
-    warn_ignored_schedule, warn_internal_storages, warn_plain_folders,
-};
-use leeward_core::source_proof::Declaration;
 use crate::state::config::find_work_tree_config;
 use crate::state::{BuildOptions, RepositoryOptions, Workspace};
-use leeward_core::suggestion::{Flag, Hint, placeholder};
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 const MAX_CHECKSUMS_BYTES: usize = 1 << 20;

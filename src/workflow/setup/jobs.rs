@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use anyhow::Context as _;
-
 use leeward_adapters::git::Repository;
 use leeward_core::model::yaml;
 use leeward_core::render::setup::{CRONJOB_FILE, is_cronjob_overlay};
 use leeward_core::setup::{Account, CiSystem, GITLAB_ENTRY_FILE, GITLAB_JOBS_FILE};
+
 use crate::state::files;
 
 const CI_SYSTEMS: [CiSystem; 3] = [CiSystem::GitHub, CiSystem::GitLab, CiSystem::Gitea];

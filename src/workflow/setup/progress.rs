@@ -3,16 +3,16 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use leeward_adapters::kubernetes::{KubeOptions, ReadDetail, ReadRequest};
+use leeward_adapters::threads::parallel;
+use leeward_core::model::object::ObjectId;
+use leeward_core::report::{FileOutcome, InitFile};
+use leeward_core::setup::Program;
+use leeward_kustomize::files::Files as _;
 use serde_json::Value;
 
 use super::contexts::ContextSearch;
 use super::subject::SetupSubject;
-use leeward_adapters::kubernetes::{KubeOptions, ReadDetail, ReadRequest};
-use leeward_kustomize::files::Files as _;
-use leeward_core::model::object::ObjectId;
-use leeward_core::report::{FileOutcome, InitFile};
-use leeward_core::setup::Program;
-use leeward_adapters::threads::parallel;
 
 /// How far the files of `init` have come on their way to the base branch.
 #[derive(Clone, Copy, PartialEq, Eq)]

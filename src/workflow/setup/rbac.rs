@@ -4,34 +4,34 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use anyhow::Context as _;
-
-use super::drill::{DrillManifests, drill_deployments, drill_manifests};
-use super::jobs::{has_overlay, read_cronjobs, read_existing};
-use super::subject::SetupSubject;
-use leeward_core::failure::{Failure, refused, usage};
-use leeward_core::fleet::context_hint;
 use leeward_adapters::forge::{ForgeKind, Project};
 use leeward_adapters::git::{Repository, Tree};
-use leeward_kustomize::files::Files as _;
+use leeward_core::failure::{Failure, refused, usage};
+use leeward_core::fleet::context_hint;
 use leeward_core::model::cluster::Cluster;
 use leeward_core::model::config::Config;
 use leeward_core::model::finding::ids;
 use leeward_core::model::percent;
 use leeward_core::render::rbac::{
     CronJobScript, PodAccess, ScriptOptions, SecretStore, SiteRoles, render_cronjob_script,
-    render_manifests, render_script_with,
+    render_manifests, render_script,
 };
 use leeward_core::render::setup::{CRONJOB_FILE, CronJobSet};
 use leeward_core::report::abbreviate_list;
 use leeward_core::setup::{
     Account, CiSystem, DeployedKinds, ResourceCatalog, has_unresolved_secret, namespace_access,
 };
+use leeward_core::suggestion::{Flag, Hint, Subcommand, SuggestedCommand};
+use leeward_kustomize::files::Files as _;
+
+use super::drill::{DrillManifests, drill_deployments, drill_manifests};
+use super::jobs::{has_overlay, read_cronjobs, read_existing};
+use super::subject::SetupSubject;
 use crate::state::config::{
     ConfigFile, config_text, find_work_tree_config, read_committed_config, uncommitted_config,
 };
 use crate::state::unread::live_cluster_keys;
 use crate::state::{BuildOptions, RepositoryOptions, Workspace};
-use leeward_core::suggestion::{Flag, Hint, Subcommand, SuggestedCommand};
 use crate::workflow::shared::root_contexts::{RootContext, find_contexts};
 
 #[derive(Debug, Clone)]
@@ -245,7 +245,7 @@ fn pipeline_script(
     }
 
     let home = repository.account_namespace()?;
-    render_script_with(&store, &request.accounts, &home, manifests, &options)
+    render_script(&store, &request.accounts, &home, manifests, &options)
 }
 
 fn pod_access(top: &Path, project: &Project) -> anyhow::Result<PodAccess> {

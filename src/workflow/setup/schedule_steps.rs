@@ -1,12 +1,13 @@
 //! Tells the user what the schedule of `advance` costs, and how to start or change it.
 
-use super::step::step;
 use leeward_adapters::forge::ForgeKind;
 use leeward_core::report::SetupStep;
 use leeward_core::setup::{
     AdvanceSchedule, CHECK_SCHEDULE, CiSystem, GITLAB_JOBS_FILE, Interval, Scheduler,
 };
 use leeward_core::suggestion::{Flag, Subcommand, SuggestedCommand};
+
+use super::step::step;
 
 /// The schedule that this run has chosen, and the files that contain one.
 pub(super) struct WrittenSchedule {

@@ -5,16 +5,16 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use anyhow::Context as _;
+use leeward_core::model::config::Config;
+use leeward_core::render::setup::{NewFile, add_declarations};
+use leeward_core::setup::FoundSource;
+use leeward_core::source_proof::{Declaration, Provenance};
+use leeward_kustomize::encoding;
 
 use super::contexts::ContextSearch;
 use super::questions::{Prompt, settle};
 use super::sources::find_sources;
 use super::subject::SetupSubject;
-use leeward_kustomize::encoding;
-use leeward_core::model::config::Config;
-use leeward_core::render::setup::{NewFile, add_declarations};
-use leeward_core::setup::FoundSource;
-use leeward_core::source_proof::{Declaration, Provenance};
 use crate::state::config::find_work_tree_config;
 
 /// The sources of a repository, and the new entries for its `leeward.yaml`.

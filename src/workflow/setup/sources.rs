@@ -2,18 +2,19 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::contexts::{ContextSearch, select_contexts};
-use super::subject::SetupSubject;
+use leeward_adapters::kubernetes::KubeOptions;
+use leeward_adapters::threads::parallel;
 use leeward_core::discovery::{ClusterOrigin, Root, UnmanagedCluster};
 use leeward_core::fleet::Fleet;
-use leeward_adapters::kubernetes::KubeOptions;
 use leeward_core::model::cluster::{Cluster, ClusterId};
 use leeward_core::model::path::RepoPath;
 use leeward_core::setup::{FoundSource, SourceKind, combine_provenances};
 use leeward_core::source_proof::{LiveView, Provenance, Source};
+
+use super::contexts::{ContextSearch, select_contexts};
+use super::subject::SetupSubject;
 use crate::state::Deployment;
 use crate::state::source_proof::Provenances;
-use leeward_adapters::threads::parallel;
 
 /// A root that builds, with its clusters.
 struct Candidate {

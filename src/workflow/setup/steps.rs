@@ -2,13 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use serde_json::Value;
-
-use super::drill_steps;
-use super::progress::{FileProgress, SetupProgress};
-use super::schedule_steps::{WrittenSchedule, cronjob_command};
-use super::settlement::Settlement;
-use super::step::step;
 use leeward_adapters::forge::ForgeKind;
 use leeward_core::model::config::Config;
 use leeward_core::model::drill;
@@ -19,8 +12,15 @@ use leeward_core::setup::{
     PinnedArchive, Program, Scheduler,
 };
 use leeward_core::source_proof::{Declaration, Provenance};
-use crate::state::RepositoryOptions;
 use leeward_core::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, quoted};
+use serde_json::Value;
+
+use super::drill_steps;
+use super::progress::{FileProgress, SetupProgress};
+use super::schedule_steps::{WrittenSchedule, cronjob_command};
+use super::settlement::Settlement;
+use super::step::step;
+use crate::state::RepositoryOptions;
 
 /// The `leeward.yaml` that this run has drafted.
 pub(super) struct WrittenDraft {

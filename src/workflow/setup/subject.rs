@@ -2,13 +2,11 @@
 //! deploys, and its settings.
 
 use leeward_adapters::builder::Builder;
+use leeward_adapters::forge::{ForgeEnvironment, ForgeKind, Project};
+use leeward_adapters::git::{Base, Repository};
 use leeward_core::discovery::{Root, any_manifest_contains};
 use leeward_core::failure::{Failure, refused};
 use leeward_core::fleet::Fleet;
-use leeward_adapters::forge::{ForgeEnvironment, ForgeKind, Project};
-use leeward_adapters::git::{Base, Repository};
-use leeward_kustomize::files::Files as _;
-use leeward_kustomize::restrict::Restrictor;
 use leeward_core::model::cluster::Cluster;
 use leeward_core::model::config::Config;
 use leeward_core::model::finding::Finding;
@@ -18,10 +16,13 @@ use leeward_core::report::abbreviate_list;
 use leeward_core::setup::{
     GitHubEnvironment, Registry, account_namespace, parse_branch, warn_unwatched_clusters,
 };
+use leeward_core::suggestion::{Flag, Subcommand, SuggestedCommand, placeholder};
+use leeward_kustomize::files::Files as _;
+use leeward_kustomize::restrict::Restrictor;
+
 use crate::state::config::{ConfigFile, find_work_tree_config, read_committed_config};
 use crate::state::unread::{UnreadReason, UnreadSource, live_cluster_keys};
 use crate::state::{Deployment, RepositoryOptions, Sites, Workspace};
-use leeward_core::suggestion::{Flag, Subcommand, SuggestedCommand, placeholder};
 use crate::workflow::shared::broken_roots::unbuildable_root_warning;
 
 /// A root with the objects that it builds.

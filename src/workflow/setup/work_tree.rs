@@ -4,11 +4,10 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
-
+use leeward_adapters::system::atomic_file::{self, WriteMode};
 use leeward_core::failure::{external, refused};
 use leeward_core::render::setup::NewFile;
 use leeward_core::report::{FileOutcome, InitFile};
-use leeward_adapters::system::atomic_file::{self, WriteMode};
 
 /// Creates those of `files` that do not exist below `top`, and then replaces the `edited` one. After an
 /// error, the work tree is as it was.

@@ -4,8 +4,9 @@ use leeward_adapters::errors::to_failure;
 use leeward_core::failure::Failure;
 use leeward_core::model::finding::{Finding, ids};
 use leeward_core::model::path::RepoPath;
-use crate::state::RepositoryOptions;
 use leeward_core::suggestion::{Hint, Subcommand, SuggestedCommand};
+
+use crate::state::RepositoryOptions;
 
 /// Reports that the clusters of a root could not be read. Unless the error has its own fix, the hint
 /// shows the build.

@@ -3,12 +3,15 @@
 
 use std::time::Duration;
 
-use super::forges::{connect, detect_project};
-use leeward_core::failure::external;
-use leeward_adapters::forge::{CommentCounts, Forge, ForgeEnvironment, ForgeKind, Marker, comment_name};
+use leeward_adapters::forge::{
+    CommentCounts, Forge, ForgeEnvironment, ForgeKind, Marker, comment_name,
+};
 use leeward_adapters::git::{Remote, Repository};
+use leeward_core::failure::external;
 use leeward_core::report::Report;
 use leeward_core::suggestion::{Flag, Hint, placeholder};
+
+use super::forges::{connect, detect_project};
 
 pub(crate) struct CommentRequest<'a> {
     /// `None` selects the default remote.

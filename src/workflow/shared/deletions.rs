@@ -1,16 +1,16 @@
 //! Reads what the core needs to decide which Backups and binlogs of a cluster may be deleted.
 
 use jiff::Timestamp;
-
-use super::integrity::BackupChecker;
+use leeward_adapters::kubernetes::{KubeClient, ListRequest};
 use leeward_core::backups::{DeletionPlan, DeletionReview, IncidentFacts, LeftBinlogs};
 use leeward_core::integrity::{CheckedBackup, binlog_key_prefix};
-use leeward_adapters::kubernetes::{KubeClient, ListRequest};
 use leeward_core::model::backup::Storage;
 use leeward_core::model::cluster::ClusterId;
 use leeward_core::model::live::RequestError;
 use leeward_core::model::object::{PXC_GROUP, RESTORE_KIND};
 use leeward_core::model::observed::RestoreObject;
+
+use super::integrity::BackupChecker;
 use crate::state::Deployment;
 use crate::state::sites::LiveCluster;
 

@@ -5,15 +5,16 @@
 
 use std::time::Duration;
 
-use leeward_core::failure::Failure;
 use leeward_adapters::forge::{
     Forge, ForgeEnvironment, ForgeKind, Project, PullRequest, PullRequestAction, PullRequestState,
     Token,
 };
 use leeward_adapters::git::{Remote, Repository};
+use leeward_core::failure::Failure;
 use leeward_core::report::PullRequestResult;
-use crate::state::settings::Settings;
 use leeward_core::suggestion::{Arguments, Flag};
+
+use crate::state::settings::Settings;
 
 /// Returns the remote's project on its forge. `kind` overrides the detected type of forge.
 pub(crate) fn detect_project(

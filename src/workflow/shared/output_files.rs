@@ -6,13 +6,11 @@ use std::io::{ErrorKind, Read as _, Write as _};
 use std::path::Path;
 
 use anyhow::Context as _;
-use serde_json::Value;
-
-use leeward_core::failure::{external, refused};
 use leeward_adapters::system::atomic_file::{PendingFile, WriteMode};
-
+use leeward_core::failure::{external, refused};
 use leeward_core::report::{Report as _, VerdictListReport, VerdictReport};
 use leeward_core::suggestion::{Flag, Hint, placeholder};
+use serde_json::Value;
 
 /// The size limit for a saved verdict, which takes about 4 KiB for each cluster. No more than this
 /// is read of an existing file to recognize earlier output.

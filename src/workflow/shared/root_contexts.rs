@@ -8,6 +8,7 @@ use leeward_core::model::cluster::ClusterId;
 use leeward_core::model::config::Config;
 use leeward_core::model::path::RepoPath;
 use leeward_core::preview::changed_roots::ChangedRoot;
+
 use crate::state::Deployment;
 
 /// The source of a root's live objects.

@@ -1,10 +1,11 @@
 //! Reports that the clone may not show the present state. `status` never fetches.
 
-use super::pull_requests::PullRequests;
 use leeward_adapters::git::Repository;
 use leeward_core::model::finding::{Finding, ids};
-use crate::state::incidents::IncidentRecord;
 use leeward_core::suggestion::SuggestedCommand;
+
+use super::pull_requests::PullRequests;
+use crate::state::incidents::IncidentRecord;
 
 pub(super) fn check_clone(
     repository: &Repository,

@@ -1,14 +1,15 @@
 //! Warnings about schedules and clusters that were added to the base branch during an incident, and
 //! about binlogs that have not followed a failback.
 
-use super::incident_clusters::IncidentClusters;
 use leeward_core::model::finding::Finding;
 use leeward_core::model::incident::Incident;
 use leeward_core::plan::{check_added_schedules, check_binlogs_away, check_inherited_schedules};
 use leeward_core::report::IncidentGitState;
+use leeward_core::verify::{Writers, check_shared_location, check_values_text};
+
+use super::incident_clusters::IncidentClusters;
 use crate::state::RepositoryOptions;
 use crate::state::incidents::{IncidentRecord, IncidentsByCluster};
-use leeward_core::verify::{Writers, check_shared_location, check_values_text};
 
 /// Returns the warnings for `records`. `merged_incidents` has all incidents of the base, including
 /// those that `--incident` or `--cluster` hides.

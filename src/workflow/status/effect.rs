@@ -4,13 +4,14 @@
 
 use std::collections::BTreeSet;
 
-use super::incident_clusters::IncidentClusters;
 use leeward_core::model::cluster::ClusterId;
 use leeward_core::model::finding::Finding;
 use leeward_core::model::incident::{IncidentCluster, Stage};
 use leeward_core::report::IncidentGitState;
-use crate::state::incidents::{IncidentRecord, IncidentsByCluster};
 use leeward_core::verify::{self, HarmfulRevert};
+
+use super::incident_clusters::IncidentClusters;
+use crate::state::incidents::{IncidentRecord, IncidentsByCluster};
 
 /// Marks the merged incidents whose overlay has no effect, whose cluster is gone, or whose root
 /// does not build.

@@ -3,15 +3,16 @@
 
 use std::collections::BTreeSet;
 
-use super::incident_clusters::IncidentClusters;
 use leeward_core::failure::{Failure, refused};
-use leeward_kustomize::restrict::Restrictor;
 use leeward_core::lifecycle::BufferLinks;
 use leeward_core::model::name::{closest_cluster_name, closest_name};
 use leeward_core::model::selector::Selector;
+use leeward_core::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
+use leeward_kustomize::restrict::Restrictor;
+
+use super::incident_clusters::IncidentClusters;
 use crate::state::Workspace;
 use crate::state::incidents::IncidentRecord;
-use leeward_core::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
 
 /// The default selects all incidents.
 #[derive(Clone, Copy, Default)]

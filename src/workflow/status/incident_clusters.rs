@@ -5,19 +5,20 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use leeward_adapters::builder::Builder;
-use leeward_core::discovery::{self, Root};
 use leeward_adapters::errors::error_messages;
-use leeward_core::failure::{Failure, refused};
 use leeward_adapters::git::Base;
-use leeward_kustomize::restrict::Restrictor;
+use leeward_adapters::threads::parallel;
+use leeward_core::discovery::{self, Root};
+use leeward_core::failure::{Failure, refused};
 use leeward_core::lifecycle::IncidentState;
 use leeward_core::model::cluster::{Cluster, ClusterId};
 use leeward_core::model::incident::{Incident, IncidentCluster};
 use leeward_core::model::path::RepoPath;
+use leeward_core::suggestion::{Subcommand, SuggestedCommand};
+use leeward_kustomize::restrict::Restrictor;
+
 use crate::state::incidents::IncidentRecord;
 use crate::state::{Deployment, Workspace};
-use leeward_core::suggestion::{Subcommand, SuggestedCommand};
-use leeward_adapters::threads::parallel;
 
 #[derive(Default)]
 pub(super) struct IncidentClusters {

@@ -4,14 +4,8 @@
 use std::collections::BTreeSet;
 
 use jiff::Timestamp;
-
-use super::StatusRequest;
-use super::incident_clusters::IncidentClusters;
-use super::live::LiveClusters;
-use super::pull_requests::PullRequests;
-use super::rollout::rollout;
-use leeward_core::diagnose::clock::{self, ClockFacts, ReplacedSchedule};
 use leeward_adapters::git::{Base, Repository};
+use leeward_core::diagnose::clock::{self, ClockFacts, ReplacedSchedule};
 use leeward_core::lifecycle::{first_in_chain, has_resume_stage};
 use leeward_core::model::backup::{BackupSpec, Schedule};
 use leeward_core::model::binlog::BinlogExpiry;
@@ -22,10 +16,16 @@ use leeward_core::next_step::status::{IncidentProgress, StageEvidence, StatusRow
 use leeward_core::next_step::{Invocation, Step};
 use leeward_core::redact;
 use leeward_core::report::{ClockReport, IncidentGitState, IncidentStatus, LiveStatus};
+use leeward_core::suggestion::Hint;
+
+use super::StatusRequest;
+use super::incident_clusters::IncidentClusters;
+use super::live::LiveClusters;
+use super::pull_requests::PullRequests;
+use super::rollout::rollout;
 use crate::state::incidents::{
     IncidentRecord, IncidentsByCluster, branch_name, file_history_command, find_backup_bounds,
 };
-use leeward_core::suggestion::Hint;
 
 /// Everything that `status` has read.
 pub(super) struct StatusSources<'a> {

@@ -2,11 +2,11 @@
 //! annotation of the storage.
 
 use jiff::Timestamp;
-
 use leeward_core::discovery;
 use leeward_core::model::finding::Finding;
 use leeward_core::model::incident::EXPIRY_ANNOTATION;
 use leeward_core::readiness::warn_expiring_keys;
+
 use crate::state::Deployment;
 
 /// Returns a warning for each key in use that has expired or expires soon.

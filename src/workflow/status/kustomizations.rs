@@ -7,9 +7,10 @@
 use std::collections::BTreeMap;
 
 use leeward_core::discovery::CreatedKustomization;
-use leeward_kustomize::files::Files as _;
 use leeward_core::model::finding::Finding;
 use leeward_core::model::path::RepoPath;
+use leeward_kustomize::files::Files as _;
+
 use crate::state::Deployment;
 use crate::state::incidents::IncidentRecord;
 

@@ -7,15 +7,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use jiff::Timestamp;
-
-use super::StatusRequest;
-use super::incident_clusters::IncidentClusters;
-use super::stored_backups::{BucketResults, ClusterToCheck, KeyOptions, check_clusters};
+use leeward_adapters::kubernetes::KubeOptions;
 use leeward_core::diagnose::clock::LiveBackupState;
 use leeward_core::failure::Failure;
 use leeward_core::fleet::Fleet;
 use leeward_core::integrity::{CheckedBackups, Expirations, RestoreVersions};
-use leeward_adapters::kubernetes::KubeOptions;
 use leeward_core::lifecycle::first_in_chain;
 use leeward_core::model::backup::BackupSpec;
 use leeward_core::model::cluster::{Cluster, ClusterId};
@@ -26,12 +22,16 @@ use leeward_core::model::version::Version;
 use leeward_core::next_step::status::StageEvidence;
 use leeward_core::plan::failback_proof_storages;
 use leeward_core::report::{LiveBackup, LiveStatus};
+use leeward_core::suggestion::{Arguments, Flag, placeholder};
+use leeward_core::verify::{self, ProofCriteria};
+
+use super::StatusRequest;
+use super::incident_clusters::IncidentClusters;
+use super::stored_backups::{BucketResults, ClusterToCheck, KeyOptions, check_clusters};
 use crate::state::config::config_or_warning;
 use crate::state::incidents::{BackupBounds, IncidentRecord};
 use crate::state::sites::{Observation, Observations, Unobserved, access_for};
 use crate::state::{Declared, Workspace};
-use leeward_core::suggestion::{Arguments, Flag, placeholder};
-use leeward_core::verify::{self, ProofCriteria};
 
 const MAX_LISTED_BACKUPS: usize = 3;
 

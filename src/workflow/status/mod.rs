@@ -25,15 +25,14 @@ mod rollout;
 mod stored_backups;
 
 use jiff::Timestamp;
-
 use leeward_core::failure::Failure;
 use leeward_core::report::{FindingReport, StatusReport};
+
 use crate::state::Workspace;
 use crate::state::incidents::REMOVAL_SEARCH_PERIOD;
+pub(crate) use filter::IncidentFilter;
 use incident_status::StatusSources;
 use live::LiveClusters;
-
-pub(crate) use filter::IncidentFilter;
 pub(crate) use overview::{OverviewOutcome, read_overview};
 pub(crate) use pull_requests::PullRequestLookup;
 pub(crate) use request::StatusRequest;

@@ -1,13 +1,14 @@
 //! The reviewed incidents, with the data that `advance` needs to continue them.
 
-use super::review::IncidentReview;
-use super::rollout::rollout_in_base;
-use leeward_core::advance::controller::OpenIncident;
 use leeward_adapters::git::Repository;
+use leeward_core::advance::controller::OpenIncident;
 use leeward_core::lifecycle::{BackupEvidence, Rollout, first_in_chain};
 use leeward_core::model::incident::Stage;
 use leeward_core::redact;
 use leeward_core::report::ProposalStatus;
+
+use super::review::IncidentReview;
+use super::rollout::rollout_in_base;
 use crate::state::incidents::IncidentRecord;
 
 impl IncidentReview {

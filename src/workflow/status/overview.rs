@@ -4,18 +4,18 @@
 use std::collections::BTreeSet;
 
 use jiff::Timestamp;
-
-use super::{StatusOutcome, StatusRequest, read_status};
-use leeward_core::discovery::Inventory;
 use leeward_adapters::errors::error_messages;
+use leeward_core::discovery::Inventory;
 use leeward_core::failure::hint_of;
 use leeward_core::model::cluster::Cluster;
 use leeward_core::model::finding::{Level, ids};
 use leeward_core::plan::selection::storages_in_use;
 use leeward_core::redact;
 use leeward_core::report::{Overview, OverviewError, StatusReport};
-use crate::state::{Deployment, Workspace};
 use leeward_core::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
+
+use super::{StatusOutcome, StatusRequest, read_status};
+use crate::state::{Deployment, Workspace};
 
 /// The ids of the findings that are shown even if no incident is open.
 const URGENT_FINDINGS: [&str; 2] = [ids::KEY_EXPIRES, ids::KUSTOMIZATION_INCOMPLETE];

@@ -4,11 +4,12 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use leeward_adapters::errors::to_external_failure;
-use leeward_core::failure::Failure;
 use leeward_adapters::forge::{self, Forge, Marker, PullRequest, PullRequestState};
 use leeward_adapters::git::{Base, Repository};
+use leeward_core::failure::Failure;
 use leeward_core::model::name::IncidentId;
 use leeward_core::report::{IncidentGitState, ProposalStatus, PullRequestStatus};
+
 use crate::state::incidents::{IncidentRecord, ProposedBranch, branch_name};
 use crate::workflow::shared::forges::{self, state_name};
 

@@ -1,11 +1,12 @@
 //! The input of the `status` command.
 
+use leeward_adapters::kubernetes::KubeOptions;
+use leeward_core::diagnose::clock::BucketRules;
+use leeward_core::model::binlog::BinlogExpiry;
+use leeward_kustomize::restrict::Restrictor;
+
 use super::pull_requests::PullRequestLookup;
 use super::stored_backups::KeyOptions;
-use leeward_core::diagnose::clock::BucketRules;
-use leeward_adapters::kubernetes::KubeOptions;
-use leeward_kustomize::restrict::Restrictor;
-use leeward_core::model::binlog::BinlogExpiry;
 use crate::state::RepositoryOptions;
 
 pub(crate) struct StatusRequest {

@@ -4,19 +4,19 @@
 use std::collections::BTreeSet;
 
 use jiff::Timestamp;
+use leeward_core::failure::{Failure, refused};
+use leeward_core::model::cluster::ClusterId;
+use leeward_core::model::finding::{Finding, ids};
+use leeward_core::report::IncidentGitState;
+use leeward_core::suggestion::SuggestedCommand;
+use leeward_core::verify::RemovedIncident;
 
 use super::filter::{self, IncidentFilter};
 use super::incident_clusters::IncidentClusters;
 use super::pull_requests::{PullRequestLookup, PullRequests};
 use super::{drift, effect, key_expiry, kustomizations};
-use leeward_core::failure::{Failure, refused};
-use leeward_core::model::cluster::ClusterId;
-use leeward_core::model::finding::{Finding, ids};
-use leeward_core::report::IncidentGitState;
 use crate::state::incidents::{IncidentList, IncidentRecord, Incidents, IncidentsByCluster};
 use crate::state::{RepositoryOptions, Workspace};
-use leeward_core::suggestion::SuggestedCommand;
-use leeward_core::verify::RemovedIncident;
 
 pub(crate) struct IncidentReview {
     /// One for each selected cluster of each selected incident, oldest first.

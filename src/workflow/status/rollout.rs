@@ -2,6 +2,7 @@
 
 use leeward_core::lifecycle::{BackupEvidence, Rollout};
 use leeward_core::report::IncidentGitState;
+
 use crate::state::incidents::IncidentRecord;
 
 /// Returns how far the incident's change is deployed, or `None` if the incident file is unreadable.

@@ -5,20 +5,19 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use jiff::Timestamp;
-
+use leeward_adapters::s3::S3Credentials;
+use leeward_adapters::threads::parallel;
 use leeward_core::failure::{Failure, refused};
 use leeward_core::integrity::{CheckedBackups, Expirations};
 use leeward_core::model::backup::Storage;
 use leeward_core::model::cluster::ClusterId;
 use leeward_core::model::incident::Incident;
 use leeward_core::next_step::Keys;
-use leeward_adapters::s3::S3Credentials;
-use crate::state::Sites;
-use crate::state::credentials_file::{CredentialsFile, find_key_file};
-use crate::state::files;
-use crate::state::sites::LiveCluster;
 use leeward_core::suggestion::{Flag, Hint, placeholder};
-use leeward_adapters::threads::parallel;
+
+use crate::state::credentials_file::{CredentialsFile, find_key_file};
+use crate::state::sites::LiveCluster;
+use crate::state::{Sites, files};
 use crate::workflow::shared::integrity::{BackupChecker, CheckOptions, StorageKeys};
 
 /// The time limit for a response. It is short, because a storage that hangs is normal during an

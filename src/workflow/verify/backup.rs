@@ -8,10 +8,6 @@
 //! edited again in Git, that backup is outdated. It is replaced once it has finished or is certain
 //! to fail.
 
-use serde_json::Value;
-
-use super::BackupSelection;
-use super::reader::{PollReader, is_transient};
 use leeward_adapters::kubernetes::CreateOutcome;
 use leeward_core::model::live::{ErrorReason, ReadResult, RequestError};
 use leeward_core::model::object::{BACKUP_KIND, PXC_GROUP};
@@ -21,6 +17,10 @@ use leeward_core::suggestion::{Flag, Hint, placeholder};
 use leeward_core::verify::{
     self, BackupChoice, BackupCreation, BackupPods, ExpectedChange, FollowedBackup,
 };
+use serde_json::Value;
+
+use super::BackupSelection;
+use super::reader::{PollReader, is_transient};
 
 pub(super) const BACKUP_CONTAINER: &str = "xtrabackup";
 
@@ -190,7 +190,7 @@ impl<'a> BackupTracker<'a> {
             .iter()
             .map(BackupObject::from_value)
             .collect();
-        let (id, manifest) = test_backup.manifest_after(name, &earlier);
+        let (id, manifest) = test_backup.manifest(name, &earlier);
         match reader.client.create(&id, &manifest) {
             Ok(CreateOutcome::Created(object)) => {
                 reader.watch(&id, &object);

@@ -3,9 +3,6 @@
 //! that has been running for a while.
 
 use jiff::{SignedDuration, Timestamp};
-use serde_json::Value;
-
-use super::reader::PollReader;
 use leeward_adapters::kubernetes::ContainerInstance;
 use leeward_core::model::live::{ErrorReason, RequestError};
 use leeward_core::model::observed::{ContainerState, PodState};
@@ -13,6 +10,9 @@ use leeward_core::model::version::Quirk;
 use leeward_core::verify::{
     self, CollectorFailure, CollectorPod, DesiredCluster, FailingPod, MIN_COLLECTOR_UPTIME,
 };
+use serde_json::Value;
+
+use super::reader::PollReader;
 
 const COLLECTOR_CONTAINER: &str = "pitr";
 

@@ -2,13 +2,13 @@
 //! `verify --reconcile`.
 
 use jiff::Timestamp;
-
-use super::reader::PollReader;
 use leeward_adapters::kubernetes::ReadDetail;
 use leeward_core::model::object::ObjectId;
 use leeward_core::model::observed::ClusterState;
 use leeward_core::preview;
 use leeward_core::verify::{DesiredCluster, flux_source_ids, is_controller_object};
+
+use super::reader::PollReader;
 
 /// Loads the controller's objects and the cluster into the reader's cache. Returns the cluster if
 /// it was found.

@@ -1,8 +1,6 @@
 //! Builds clusters as one commit declares them.
 
 use anyhow::Context as _;
-
-use super::BuildOverrides;
 use leeward_adapters::builder::Builder;
 use leeward_core::discovery::Root;
 use leeward_core::failure::{Failure, refused};
@@ -13,10 +11,12 @@ use leeward_core::model::object::{Object, ObjectId};
 use leeward_core::model::path::RepoPath;
 use leeward_core::model::version::Version;
 use leeward_core::preview::{self, RootChange};
-use crate::state::Deployment;
-use crate::state::deployment::{apply_flux_changes, read_clusters};
 use leeward_core::suggestion::{Flag, Hint, placeholder};
 use leeward_core::verify::DesiredCluster;
+
+use super::BuildOverrides;
+use crate::state::Deployment;
+use crate::state::deployment::{apply_flux_changes, read_clusters};
 
 pub(super) fn build_desired_cluster(
     deployment: &Deployment,

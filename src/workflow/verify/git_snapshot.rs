@@ -3,15 +3,15 @@
 //! Argo CD applies.
 
 use anyhow::Context as _;
+use leeward_adapters::git::Base;
+use leeward_adapters::threads::memo::Memo;
+use leeward_core::fleet::Fleet;
+use leeward_core::verify::{self, Check, DesiredCluster, ExpectedChange, MergedState};
 
 use super::PollOptions;
 use super::desired::build_desired_cluster;
-use leeward_core::fleet::Fleet;
-use leeward_adapters::git::Base;
 use crate::state::incidents::Proposal;
 use crate::state::{Deployment, Workspace};
-use leeward_adapters::threads::memo::Memo;
-use leeward_core::verify::{self, Check, DesiredCluster, ExpectedChange, MergedState};
 
 pub(super) struct GitSnapshot<'a> {
     pub(super) options: &'a PollOptions,

@@ -3,13 +3,14 @@
 
 use std::cell::Cell;
 
-use super::backup::BACKUP_CONTAINER;
-use super::reader::PollReader;
 use leeward_core::model::live::{ReadResult, RequestError};
 use leeward_core::model::object::ObjectId;
 use leeward_core::model::observed::{BackupObject, ClusterState, JobState, LeaseState};
 use leeward_core::model::version::Quirk;
 use leeward_core::verify::{self, BackupLock, Check, DesiredCluster, ExpectedChange, LockHolder};
+
+use super::backup::BACKUP_CONTAINER;
+use super::reader::PollReader;
 
 pub(super) fn read_lock(
     reader: &mut PollReader<'_>,

@@ -4,19 +4,19 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jiff::Timestamp;
+use leeward_adapters::errors::to_failure;
+use leeward_adapters::kubernetes::{KubeOptions, ReadDetail};
+use leeward_core::failure::Failure;
+use leeward_core::model::incident::IncidentCluster;
+use leeward_core::report::VerdictReport;
+use leeward_core::suggestion::Arguments;
 
 use super::proposals::ProposalState;
 use super::verifier::Verifier;
 use super::wait::PollTimer;
 use super::{BackupSelection, BuildOverrides, PollOptions, report, stored_backup};
-use leeward_adapters::errors::to_failure;
-use leeward_core::failure::Failure;
-use leeward_adapters::kubernetes::{KubeOptions, ReadDetail};
-use leeward_core::model::incident::IncidentCluster;
-use leeward_core::report::VerdictReport;
 use crate::state::incidents::{ClusterScope, ProposalQuery, Proposals};
 use crate::state::{RepositoryOptions, Workspace};
-use leeward_core::suggestion::Arguments;
 use crate::workflow::shared::integrity::CheckOptions;
 
 pub(crate) struct MergedStageCheck<'a> {

@@ -36,18 +36,17 @@ mod verifier;
 mod wait;
 
 use jiff::Timestamp;
-
 use leeward_core::failure::{Failure, refused};
 use leeward_core::model::incident::IncidentCluster;
 use leeward_core::report::{Report, VerdictListReport, VerdictReport, abbreviate_list};
-use crate::state::Workspace;
 use leeward_core::suggestion::{Flag, Hint};
-use crate::workflow::shared::output_files::{self, OutputKind};
-use run::FinishedRun;
 
+use crate::state::Workspace;
+use crate::workflow::shared::output_files::{self, OutputKind};
 pub(crate) use merged_stage::MergedStageCheck;
 pub(crate) use options::{BackupSelection, BuildOverrides, PollOptions};
 pub(crate) use request::VerifyRequest;
+use run::FinishedRun;
 pub(crate) use wait::STEP_TIMEOUT;
 
 pub(crate) struct VerifyOutcome<R = VerdictReport> {

@@ -3,17 +3,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde_json::Value;
-
-use super::reader::PollReader;
 use leeward_adapters::kubernetes::{KubeClient, ReadDetail};
 use leeward_core::model::incident::Stage;
 use leeward_core::model::live::{ReadResult, RequestError};
 use leeward_core::model::new_key::{NewKey, fingerprint};
 use leeward_core::model::object::{PXC_GROUP, RESTORE_KIND};
 use leeward_core::model::observed::RestoreObject;
-use crate::state::files::decode_secret_entry;
 use leeward_core::verify::{ExpectedChange, ObservedSecret, SecretState, UnfinishedRestore};
+use serde_json::Value;
+
+use super::reader::PollReader;
+use crate::state::files::decode_secret_entry;
 
 const ACCESS_KEY: &str = "AWS_ACCESS_KEY_ID";
 

@@ -8,6 +8,17 @@
 use std::collections::BTreeMap;
 
 use jiff::Timestamp;
+use leeward_adapters::kubernetes::{KubeClient, KubeOptions, WatchedObject};
+use leeward_core::integrity::Restorability;
+use leeward_core::model::live::{ReadResult, RequestError};
+use leeward_core::model::object::BACKUP_KIND;
+use leeward_core::model::observed::{BackupObject, ClusterState};
+use leeward_core::report::CheckedBackup;
+use leeward_core::verify::{
+    self, ApplyStatus, BackupCreation, BackupPods, Check, CollectorDeployment, CollectorPod,
+    ExpectedCollector, FollowedBackup, ObservedCheckInput, Outcome, ReleaseRollout, SpecComparison,
+    Verdict,
+};
 
 use super::backup::{self, BackupTracker};
 use super::collector::{self, ObservedRun};
@@ -16,19 +27,8 @@ use super::reader::PollReader;
 use super::shared_reads::SharedReads;
 use super::stored_backup::StoredBackupCheck;
 use super::{BackupSelection, PollOptions, controller, lock, operator};
-use leeward_core::integrity::Restorability;
-use leeward_adapters::kubernetes::{KubeClient, KubeOptions, WatchedObject};
-use leeward_core::model::live::{ReadResult, RequestError};
-use leeward_core::model::object::BACKUP_KIND;
-use leeward_core::model::observed::{BackupObject, ClusterState};
-use leeward_core::report::CheckedBackup;
 use crate::state::Declared;
 use crate::state::sites::{LiveCluster, check_identity};
-use leeward_core::verify::{
-    self, ApplyStatus, BackupCreation, BackupPods, Check, CollectorDeployment, CollectorPod,
-    ExpectedCollector, FollowedBackup, ObservedCheckInput, Outcome, ReleaseRollout, SpecComparison,
-    Verdict,
-};
 use crate::workflow::shared::integrity::BackupChecker;
 
 /// The state that is carried from one poll to the next.

@@ -6,18 +6,19 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use super::desired::build_desired_cluster;
-use super::{BuildOverrides, VerifyRequest};
 use leeward_adapters::builder::Builder;
 use leeward_adapters::errors::to_failure;
+use leeward_adapters::git::{Base, Repository};
+use leeward_adapters::threads::memo::Memo;
 use leeward_core::failure::Failure;
 use leeward_core::fleet::Fleet;
-use leeward_adapters::git::{Base, Repository};
 use leeward_core::model::incident::{Incident, IncidentCluster};
+use leeward_core::verify::DesiredCluster;
+
+use super::desired::build_desired_cluster;
+use super::{BuildOverrides, VerifyRequest};
 use crate::state::incidents::{ClusterScope, Proposal, ProposalQuery, Proposals};
 use crate::state::{Deployment, Workspace};
-use leeward_adapters::threads::memo::Memo;
-use leeward_core::verify::DesiredCluster;
 
 /// What Git says about the selected clusters at one time.
 pub(super) struct ProposalState {

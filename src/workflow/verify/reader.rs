@@ -5,8 +5,6 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde_json::Value;
-
 use leeward_adapters::kubernetes::{
     ContainerInstance, KubeClient, ListRequest, LogRequest, ReadDetail, ReadRequest, WatchedObject,
 };
@@ -14,6 +12,7 @@ use leeward_core::model::live::{ErrorReason, LiveData, ReadResult, RequestError}
 use leeward_core::model::object::{ObjectId, PXC_GROUP};
 use leeward_core::model::observed::PodState;
 use leeward_core::verify::{FailingPod, PodHealth, explain_crash};
+use serde_json::Value;
 
 const LOG_TAIL_LINES: u64 = 4000;
 const MAX_LOG_BYTES: usize = 1 << 20;

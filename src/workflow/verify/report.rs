@@ -1,17 +1,18 @@
 //! Turns the last polls of a run into its report.
 
-use super::run::{FinishedCluster, FinishedRun};
-use super::site::PolledCluster;
-use super::summary::summarize;
-use super::{PollOptions, VerifyRequest};
 use leeward_adapters::errors::to_failure;
 use leeward_core::report::{
     ClusterVerdict, VerdictListReport, VerdictReport, VerifiedCluster, suggest_after_verify,
 };
-use crate::state::RepositoryOptions;
-use crate::state::sites::access_for;
 use leeward_core::suggestion::{Flag, Hint};
 use leeward_core::verify::Outcome;
+
+use super::run::{FinishedCluster, FinishedRun};
+use super::site::PolledCluster;
+use super::summary::summarize;
+use super::{PollOptions, VerifyRequest};
+use crate::state::RepositoryOptions;
+use crate::state::sites::access_for;
 
 pub(super) fn single_report(
     request: &VerifyRequest,

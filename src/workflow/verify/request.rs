@@ -3,10 +3,11 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use super::PollOptions;
 use leeward_core::integrity::Depth;
-use crate::state::incidents::ProposalQuery;
 use leeward_core::suggestion::Arguments;
+
+use super::PollOptions;
+use crate::state::incidents::ProposalQuery;
 use crate::workflow::shared::integrity::DownloadProgress;
 
 pub(crate) struct VerifyRequest {

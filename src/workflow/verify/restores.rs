@@ -2,7 +2,6 @@
 
 use std::path::Path;
 
-use super::poll::PollHistory;
 use leeward_adapters::kubernetes::KubeClient;
 use leeward_core::model::cluster::Cluster;
 use leeward_core::model::deployer::Deployer;
@@ -11,9 +10,11 @@ use leeward_core::model::observed::{BackupObject, ClusterState};
 use leeward_core::preview::restore::RestoreEvidence;
 use leeward_core::readiness::RestoreRehearsal;
 use leeward_core::render::restore::render_restores;
-use leeward_core::render::restore_steps::restore_steps_on_site;
-use crate::state::sites::ClusterStorages;
+use leeward_core::render::restore_steps::restore_steps;
 use leeward_core::verify::{DesiredCluster, ExpectedChange, RestoreCandidate, select_restores};
+
+use super::poll::PollHistory;
+use crate::state::sites::ClusterStorages;
 use crate::workflow::shared::integrity::BackupChecker;
 use crate::workflow::shared::output_files::{self, OutputKind};
 
@@ -70,15 +71,14 @@ pub(super) fn write(
     notes.extend_from_slice(&comments);
 
     let controller = find_controller(desired, &live.state);
-    comments.extend(restore_steps_on_site(
+    comments.extend(restore_steps(
         &desired.namespace,
         desired.name(),
         controller.as_ref(),
         client.context(),
     ));
 
-    let manifests =
-        render_restores(desired.name(), &desired.namespace, &restores, &comments)?;
+    let manifests = render_restores(desired.name(), &desired.namespace, &restores, &comments)?;
     output_files::write(
         file,
         OutputKind::Restores,

@@ -3,6 +3,9 @@
 use std::sync::{Arc, Mutex, PoisonError};
 
 use jiff::Timestamp;
+use leeward_core::failure::Failure;
+use leeward_core::model::incident::IncidentCluster;
+use leeward_core::suggestion::Arguments;
 
 use super::proposals::{ProposalState, ProposalWatcher};
 use super::site::PolledCluster;
@@ -10,10 +13,7 @@ use super::site_watch::SiteWatch;
 use super::verifier::Verifier;
 use super::wait::PollTimer;
 use super::{VerifyRequest, stored_backup};
-use leeward_core::failure::Failure;
-use leeward_core::model::incident::IncidentCluster;
 use crate::state::Workspace;
-use leeward_core::suggestion::Arguments;
 use crate::workflow::shared::forges::find_forge_flags;
 use crate::workflow::shared::integrity::CheckOptions;
 use crate::workflow::shared::output_files;

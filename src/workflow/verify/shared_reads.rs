@@ -3,15 +3,15 @@
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
 
+use leeward_adapters::kubernetes::KubeClient;
+use leeward_core::model::live::ReadResult;
+use leeward_core::model::object::ObjectId;
+use leeward_core::verify::DesiredCluster;
 use serde_json::Value;
 
 use super::controller::read_controllers_and_clusters;
 use super::operator::read_schemas;
 use super::reader::PollReader;
-use leeward_adapters::kubernetes::KubeClient;
-use leeward_core::model::live::ReadResult;
-use leeward_core::model::object::ObjectId;
-use leeward_core::verify::DesiredCluster;
 
 #[derive(Default)]
 pub(super) struct SharedReads {

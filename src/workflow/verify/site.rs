@@ -3,6 +3,10 @@
 use std::sync::Arc;
 
 use jiff::Timestamp;
+use leeward_adapters::kubernetes::{KubeClient, KubeOptions};
+use leeward_adapters::s3::StalledServers;
+use leeward_core::failure::{Failure, external};
+use leeward_core::suggestion::Arguments;
 
 use super::git_snapshot::GitSnapshot;
 use super::poll::{Poll, PollHistory, PollResult};
@@ -10,11 +14,7 @@ use super::proposals::{ClusterInGit, ProposalState};
 use super::shared_reads::SharedReads;
 use super::wait::PollTimer;
 use super::{PollOptions, stored_backup};
-use leeward_core::failure::{Failure, external};
-use leeward_adapters::kubernetes::{KubeClient, KubeOptions};
-use leeward_adapters::s3::StalledServers;
 use crate::state::Workspace;
-use leeward_core::suggestion::Arguments;
 use crate::workflow::shared::integrity::{BackupChecker, CheckOptions, StorageKeys};
 
 /// The last poll of a cluster.

@@ -5,12 +5,13 @@
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use leeward_adapters::kubernetes::KubeClient;
+
 use super::proposals::{ProposalState, ProposalWatcher};
 use super::site::{IndexedResult, PendingCluster, Site};
 use super::verifier::fail_all;
 use super::wait::{self, STEP_TIMEOUT};
 use super::{VerifyRequest, restores};
-use leeward_adapters::kubernetes::KubeClient;
 
 pub(super) struct SiteWatch<'a, 'r> {
     pub(super) site: Site<'a>,

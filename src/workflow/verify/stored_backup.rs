@@ -2,16 +2,16 @@
 //! complete, and that the binlogs continue it.
 
 use jiff::Timestamp;
+use leeward_adapters::kubernetes::ReadDetail;
+use leeward_core::integrity::Restorability;
+use leeward_core::model::observed::BackupObject;
+use leeward_core::suggestion::{Flag, Hint};
+use leeward_core::verify::{self, Check, CheckName};
 
 use super::PollOptions;
 use super::git_snapshot::GitSnapshot;
 use super::poll::PollResult;
-use leeward_core::integrity::Restorability;
-use leeward_adapters::kubernetes::ReadDetail;
-use leeward_core::model::observed::BackupObject;
 use crate::state::sites::ClusterStorages;
-use leeward_core::suggestion::{Flag, Hint};
-use leeward_core::verify::{self, Check, CheckName};
 use crate::workflow::shared::integrity::{BackupChecker, StorageKeys};
 
 /// Returns the keys that a poll may take from the Secrets of a cluster.

@@ -1,14 +1,15 @@
 //! Summarizes a finished run as the values from which the core chooses the next step.
 
-use super::run::FinishedRun;
-use super::site::PolledCluster;
-use super::{BackupSelection, VerifyRequest};
-use leeward_core::integrity::Restorability;
 use leeward_adapters::kubernetes::ReadDetail;
+use leeward_core::integrity::Restorability;
 use leeward_core::lifecycle::IncidentState;
 use leeward_core::next_step::verify::{ClusterResult, VerifyRun};
 use leeward_core::next_step::{BackupChoice, Invocation, Keys};
 use leeward_core::suggestion::Flag;
+
+use super::run::FinishedRun;
+use super::site::PolledCluster;
+use super::{BackupSelection, VerifyRequest};
 
 /// `polled` has the clusters with a verdict, and must not be empty.
 pub(super) fn summarize<'a>(

@@ -3,22 +3,23 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, mpsc};
 
+use leeward_adapters::errors::to_failure;
+use leeward_adapters::kubernetes::{KubeClient, KubeOptions};
+use leeward_adapters::threads::parallel;
+use leeward_core::failure::{Failure, refused};
+use leeward_core::model::incident::Stage;
+use leeward_core::model::name::closest_name;
+use leeward_core::suggestion::{ArgumentValue, Flag, Hint};
+
 use super::PollOptions;
 use super::options::BackupSelection;
 use super::proposals::ProposalState;
 use super::shared_reads::SharedReads;
 use super::site::{IndexedResult, PendingCluster, PolledCluster, Site};
 use super::wait::PollTimer;
-use leeward_adapters::errors::to_failure;
-use leeward_core::failure::{Failure, refused};
-use leeward_adapters::kubernetes::{KubeClient, KubeOptions};
-use leeward_core::model::incident::Stage;
-use leeward_core::model::name::closest_name;
 use crate::state::Workspace;
 use crate::state::incidents::Proposal;
 use crate::state::sites::access_for_single;
-use leeward_core::suggestion::{ArgumentValue, Flag, Hint};
-use leeward_adapters::threads::parallel;
 use crate::workflow::shared::integrity::{CheckOptions, StorageKeys};
 
 /// What the polls of all sites have in common.

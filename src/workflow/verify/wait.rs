@@ -5,11 +5,11 @@ use std::time::{Duration, Instant};
 
 use backon::{BackoffBuilder as _, ExponentialBuilder};
 use jiff::Timestamp;
-
-use super::poll::PollResult;
 use leeward_adapters::kubernetes::{KubeClient, WatchedObject};
 use leeward_core::redact;
 use leeward_core::verify::{CheckName, Outcome};
+
+use super::poll::PollResult;
 
 /// The time limit for one poll, one build or the first fetch.
 pub(crate) const STEP_TIMEOUT: Duration = Duration::from_mins(1);
@@ -21,7 +21,11 @@ const MIN_REFETCH_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Changes of objects that are not watched, such as pods and Flux sources, are noticed within the
 /// longest pause.
-const PAUSES: ExponentialBuilder = ExponentialBuilder::new().with_min_delay(Duration::from_secs(1)).with_factor(1.5).with_max_delay(Duration::from_secs(15)).without_max_times();
+const PAUSES: ExponentialBuilder = ExponentialBuilder::new()
+    .with_min_delay(Duration::from_secs(1))
+    .with_factor(1.5)
+    .with_max_delay(Duration::from_secs(15))
+    .without_max_times();
 /// Limits the polling rate if a watched object changes constantly.
 const MIN_PAUSE: Duration = Duration::from_millis(250);
 

@@ -143,7 +143,10 @@ fn a_local_endpoint_applies_to_the_copy_but_not_to_its_manifests() {
     let (live, _) = after_move();
     let (source, target) = (FakeS3::start(), dead_endpoint());
     let copy = "backups --cluster us:shop/db --copy-to new";
-    let flags = format!("--copy-endpoint {} --copy-endpoint new={target}", source.endpoint());
+    let flags = format!(
+        "--copy-endpoint {} --copy-endpoint new={target}",
+        source.endpoint()
+    );
     let script = live
         .run(&format!("{copy} {flags} --read-secrets"))
         .success()
@@ -173,6 +176,9 @@ fn a_local_endpoint_applies_to_the_copy_but_not_to_its_manifests() {
     );
 
     for value in [format!("nas={target}"), format!("{target}/bucket")] {
-        assert_eq!(live.run(&format!("{copy} --copy-endpoint {value}")).code, USAGE);
+        assert_eq!(
+            live.run(&format!("{copy} --copy-endpoint {value}")).code,
+            USAGE
+        );
     }
 }

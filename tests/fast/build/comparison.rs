@@ -3,8 +3,8 @@
 
 use leeward_adapters::builder::{Builder, BuilderChoice, Extent};
 use leeward_core::failure::{FailureKind, kind_of};
-use leeward_kustomize::restrict::Restrictor;
 use leeward_core::model::path::RepoPath;
+use leeward_kustomize::restrict::Restrictor;
 
 use crate::support::kustomize_input::memory_tree;
 use crate::support::repo;

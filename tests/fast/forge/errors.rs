@@ -2,8 +2,8 @@
 
 use std::time::{Duration, Instant};
 
-use leeward_core::failure::kind_of;
 use leeward_adapters::forge::{Forge, ForgeKind, ReopenPolicy};
+use leeward_core::failure::kind_of;
 use serde_json::json;
 
 use crate::support::exit_code::EXTERNAL;

@@ -8,8 +8,8 @@
 use std::path::Path;
 use std::process::Command;
 
-use leeward_core::failure::{hint_of, kind_of};
 use leeward_adapters::git::Repository;
+use leeward_core::failure::{hint_of, kind_of};
 use serde::{Deserialize, Serialize};
 
 use crate::support::git;

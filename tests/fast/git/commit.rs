@@ -5,8 +5,8 @@
 //! file `OVERLAY` and edit the kustomization. `assert_fails` takes the kind of error, its hint, and
 //! parts of its message.
 
-use leeward_core::failure::FailureKind;
 use leeward_adapters::git::{CommitRequest, Signing};
+use leeward_core::failure::FailureKind;
 
 use crate::git::child_process::{propose_command, run_child};
 use crate::support::git_adapter::fixture::{

@@ -5,8 +5,8 @@
 //! file `OVERLAY` and edit the kustomization. `assert_fails` takes the kind of error, its hint, and
 //! parts of its message.
 
-use leeward_core::failure::FailureKind;
 use leeward_adapters::git::BranchUpdate;
+use leeward_core::failure::FailureKind;
 
 use crate::support::git_adapter::fixture::{
     BRANCH, Changes, KUSTOMIZATION, OVERLAY, TestRepoExt as _, assert_fails,

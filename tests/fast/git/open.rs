@@ -4,8 +4,8 @@
 
 use std::process::Command;
 
-use leeward_core::failure::{FailureKind, hint_of};
 use leeward_adapters::git::{BranchUpdate, Repository};
+use leeward_core::failure::{FailureKind, hint_of};
 
 use crate::support::git_adapter::fixture::{
     BRANCH, OVERLAY, TestRepoExt as _, assert_fails, file_changes, propose, sample_changes,

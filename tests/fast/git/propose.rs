@@ -7,8 +7,8 @@
 
 use std::os::unix::fs::PermissionsExt as _;
 
-use leeward_core::failure::FailureKind;
 use leeward_adapters::git::{BranchUpdate, CommitRequest};
+use leeward_core::failure::FailureKind;
 
 use crate::support::git_adapter::fixture::{
     BRANCH, INCIDENT, KUSTOMIZATION, MESSAGE, OVERLAY, TestRepoExt as _, assert_fails,

@@ -5,8 +5,8 @@
 use std::path::PathBuf;
 use std::process::Command;
 
-use leeward_core::failure::FailureKind;
 use leeward_adapters::git::{CommitRequest, Signing};
+use leeward_core::failure::FailureKind;
 
 use crate::support::git_adapter::fixture::{
     BRANCH, INCIDENT, MESSAGE, TestRepoExt as _, assert_fails, now, propose, sample_changes,

@@ -6,8 +6,8 @@
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use leeward_core::failure::{FailureKind, hint_of, kind_of};
 use leeward_adapters::kubernetes::{KubeClient, KubeOptions, ReadDetail};
+use leeward_core::failure::{FailureKind, hint_of, kind_of};
 use leeward_core::model::live::{ErrorReason, ReadResult, RequestError};
 use tempfile::TempDir;
 

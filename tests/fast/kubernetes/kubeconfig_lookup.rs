@@ -6,8 +6,8 @@
 use std::path::Path;
 use std::process::Command;
 
-use leeward_core::failure::hint_of;
 use leeward_adapters::kubernetes::{KubeClient, KubeOptions};
+use leeward_core::failure::hint_of;
 use tempfile::TempDir;
 
 use crate::support::kube_api::kubeconfig_for;

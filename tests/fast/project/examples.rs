@@ -215,8 +215,12 @@ fn the_cronjob_is_up_to_date() {
         &format!("forge: gitea\nreadSecrets: true\nclusters: {contexts}\n"),
     );
 
-    repo.leeward(&["init", "--cronjob", concat!("leeward:", env!("CARGO_PKG_VERSION"))])
-        .success();
+    repo.leeward(&[
+        "init",
+        "--cronjob",
+        concat!("leeward:", env!("CARGO_PKG_VERSION")),
+    ])
+    .success();
 
     assert_folder_content(
         "cronjob",

@@ -8,7 +8,6 @@ use super::sources::{SourceFile, searchable_lines, source_files};
 const FOUNDATION: [&str; 5] = ["suggestion", "failure", "model", "redact", "lifecycle"];
 
 /// Returns whether the top-level module `importer` may import `imported`.
-#[expect(clippy::too_many_lines, reason = "it is one table")]
 fn may_import(importer: &str, imported: &str) -> bool {
     // Flux substitutes variables in the YAML that kustomize writes. That crate imports no other part.
     if importer == "model" && imported == "kustomize" {
@@ -21,7 +20,9 @@ fn may_import(importer: &str, imported: &str) -> bool {
     let allowed: &[&str] = match importer {
         "lib" | "main" | "program" | "commands" | "kustomize" => return true,
         "workflow" => return !["cli", "commands", "console", "stand_ins"].contains(&imported),
-        "state" => return !["cli", "commands", "console", "stand_ins", "workflow"].contains(&imported),
+        "state" => {
+            return !["cli", "commands", "console", "stand_ins", "workflow"].contains(&imported);
+        }
         "errors" | "integrity" | "net" | "stand_ins" | "system" | "threads" | "verbose" => &[],
         "advance" => &[
             "diagnose",
@@ -127,7 +128,9 @@ fn outside_of(modules: &[&str]) -> impl Fn(&SourceFile) -> bool {
 
 #[test]
 fn modules_import_only_from_lower_layers() {
-    let import = Regex::new(r"\b(?:crate|leeward_adapters|leeward_core)::(\w+)|\bleeward_(kustomize)\b").unwrap();
+    let import =
+        Regex::new(r"\b(?:crate|leeward_adapters|leeward_core)::(\w+)|\bleeward_(kustomize)\b")
+            .unwrap();
 
     let mut violations = Vec::new();
     for file in source_files() {

@@ -7,7 +7,6 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-
 use crate::support::repo::env_var;
 
 fn project_root() -> PathBuf {

@@ -8,7 +8,12 @@ use regex::Regex;
 use crate::support::repo::files_below;
 
 /// The source folder of each crate.
-pub(super) const CRATES: [&str; 4] = ["src", "crates/adapters/src", "crates/core/src", "crates/kustomize/src"];
+pub(super) const CRATES: [&str; 4] = [
+    "src",
+    "crates/adapters/src",
+    "crates/core/src",
+    "crates/kustomize/src",
+];
 
 /// A Rust file of the product, without its unit tests.
 pub(super) struct SourceFile {

@@ -414,7 +414,10 @@ fn a_test_backup_from_before_the_merge_is_repeated_regardless_of_flux_status() {
         find_check(&run, "backup").assert_outcome("failed", message);
     }
 
-    fixture.verify_at("2026-11-22T12:00:00Z", &["--wait-timeout", "0", "--test-backup"]);
+    fixture.verify_at(
+        "2026-11-22T12:00:00Z",
+        &["--wait-timeout", "0", "--test-backup"],
+    );
     assert_eq!(fixture.api.objects(BACKUP_RESOURCE).len(), 2);
 }
 
@@ -491,7 +494,10 @@ fn the_next_command_keeps_following_a_test_backup_on_the_original_storage() {
 
     let verdict = fixture.verify(&flags).json();
     let next = verdict["next"].as_str().unwrap();
-    assert!(next.ends_with("--test-storage minio-a --test-backup"), "{next}");
+    assert!(
+        next.ends_with("--test-storage minio-a --test-backup"),
+        "{next}"
+    );
 
     assert_eq!(fixture.verify(&flags).json()["backup"], verdict["backup"]);
     assert_eq!(fixture.api.writes().len(), 1, "only one Backup is created");

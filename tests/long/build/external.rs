@@ -5,9 +5,9 @@ use std::time::{Duration, Instant};
 
 use leeward_adapters::builder::{BuildOutput, Builder, BuilderChoice, Extent};
 use leeward_core::failure::{FailureKind, hint_of, kind_of};
+use leeward_core::model::path::RepoPath;
 use leeward_kustomize::files::Memory;
 use leeward_kustomize::restrict::Restrictor;
-use leeward_core::model::path::RepoPath;
 
 use crate::build::external_builder;
 use crate::support::kustomize_input::memory_tree;

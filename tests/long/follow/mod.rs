@@ -8,10 +8,11 @@ mod obstacles;
 mod output;
 mod situation;
 
+use situation::{Night, Recovery, Setup};
+
 use crate::support::follower::{Ending, Journey, Surroundings as _};
 use crate::support::repo::env_var;
 use crate::support::two_sites::MANIFEST;
-use situation::{Night, Recovery, Setup};
 
 /// The faults of several journeys, so that one run reports all of them.
 #[derive(Default)]

@@ -73,7 +73,9 @@ fn binlogs_follow_the_schedules_once_their_secret_and_bucket_exist() {
         let next = next_command(&incident, "--context eu --kubeconfig ../kubeconfig");
         assert!(next.contains("--stage failback --read-secrets"), "{next}");
 
-        let verified = incident.run(&format!("verify {KUBECONFIG} --wait-timeout 0 --format json"));
+        let verified = incident.run(&format!(
+            "verify {KUBECONFIG} --wait-timeout 0 --format json"
+        ));
         let verdict: Value = serde_json::from_str(&verified.stdout).unwrap();
         let next = verdict["next"].as_str().unwrap_or_default();
         assert!(

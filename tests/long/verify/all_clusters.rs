@@ -133,7 +133,11 @@ fn no_site_waits_before_the_test_backups_of_the_others_exist() {
         });
     }
 
-    let list = run(&stored, "verify --test-backup --wait-timeout 120 --format json").json();
+    let list = run(
+        &stored,
+        "verify --test-backup --wait-timeout 120 --format json",
+    )
+    .json();
 
     assert_eq!(
         per_cluster(&list, "/report/backup/state"),
@@ -145,7 +149,11 @@ fn no_site_waits_before_the_test_backups_of_the_others_exist() {
 fn clusters_of_one_site_get_their_own_backups_within_one_timeout() {
     let stored = with_two_clusters_in_eu();
 
-    let list = run(&stored, "verify --test-backup --wait-timeout 2 --format json").json();
+    let list = run(
+        &stored,
+        "verify --test-backup --wait-timeout 2 --format json",
+    )
+    .json();
 
     let names = json!(["leeward-outage-1", "leeward-outage-2", "leeward-outage-1"]);
     assert_eq!(per_cluster(&list, "/report/backup/name"), names);
@@ -291,7 +299,11 @@ fn a_base_behind_its_remote_ends_the_wait_at_once() {
     repo.git(&["update-ref", "refs/remotes/origin/main", &before_resume]);
     let started = Instant::now();
 
-    let list = run(&stored, "verify --test-backup --wait-timeout 300 --format json").json();
+    let list = run(
+        &stored,
+        "verify --test-backup --wait-timeout 300 --format json",
+    )
+    .json();
 
     assert!(started.elapsed() < Duration::from_secs(200));
     assert_eq!(

@@ -171,7 +171,12 @@ fn restores_from_both_storages_are_written_but_not_applied() {
         });
     });
 
-    let run = fixture.verify(&["--wait-timeout", "0", "--restore-manifest", "../restores.yaml"]);
+    let run = fixture.verify(&[
+        "--wait-timeout",
+        "0",
+        "--restore-manifest",
+        "../restores.yaml",
+    ]);
     let note = "note: a restore of `leeward-minio-a-1122-1` and of `cron-old` is in `../restores.yaml`; it is not applied\n";
     assert_eq!(run.stderr, note);
 

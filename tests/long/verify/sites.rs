@@ -18,7 +18,11 @@ pub(super) fn run(stored: &StoredSites, line: &str) -> Run {
 
 /// Runs `verify` without waiting, and returns its JSON report.
 pub(super) fn verify_once(stored: &StoredSites, flags: &str) -> Value {
-    run(stored, &format!("verify --wait-timeout 0 --format json {flags}")).json()
+    run(
+        stored,
+        &format!("verify --wait-timeout 0 --format json {flags}"),
+    )
+    .json()
 }
 
 /// Runs `propose` at a time of the test day, such as `10:30`, then merges and applies the result.

@@ -11,8 +11,9 @@ mod site;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use crate::testbed::Testbed;
 use site::Site;
+
+use crate::testbed::Testbed;
 
 pub(crate) fn leeward_changes_only_the_source_that_is_deployed(testbed: &Testbed) {
     run_scenarios(

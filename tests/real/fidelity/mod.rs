@@ -17,8 +17,7 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 
 use crate::support::exit_code::{EXTERNAL, FOUND};
-use crate::testbed::Testbed;
-use crate::testbed::pxc_objects;
+use crate::testbed::{Testbed, pxc_objects};
 use compare::{LiveObjectMap, ObjectComparison};
 use deploy::DeployedScenarios;
 pub(crate) use scenario::is_full_run;

@@ -7,9 +7,8 @@ use std::process::Command;
 use serde_json::{Value, json};
 
 use crate::support::git;
-use crate::testbed::Testbed;
-use crate::testbed::pxc_objects;
 use crate::testbed::s3_server::{ROOT_SECRET, ROOT_USER, S3Options, S3Server};
+use crate::testbed::{Testbed, pxc_objects};
 
 /// The namespace of the cluster.
 pub(super) const NAMESPACE: &str = "keyed";

@@ -14,10 +14,9 @@ use serde_json::{Value, json};
 
 use crate::support::exit_code::{EXTERNAL, REFUSED, SUCCESS};
 use crate::support::git;
-use crate::testbed::Testbed;
 use crate::testbed::crashing_proxy::{CrashPlan, CrashingProxy};
-use crate::testbed::pxc_objects;
 use crate::testbed::s3_server::{ROOT_USER, S3Server};
+use crate::testbed::{Testbed, pxc_objects};
 use environment::{KeyEnv, NAMESPACE, OLD_ACCESS_KEY, OLD_SECRET_KEY};
 
 const OLD_KEY: [&str; 2] = [OLD_ACCESS_KEY, OLD_SECRET_KEY];

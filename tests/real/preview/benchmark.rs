@@ -11,9 +11,8 @@ use serde_json::{Value, json};
 use super::environment::PreviewEnv;
 use super::repository::{ChangeRepo, kustomization_files};
 use crate::support::exit_code::FOUND;
-use crate::testbed::Testbed;
 use crate::testbed::process::search_path;
-use crate::testbed::{program, pxc_objects};
+use crate::testbed::{Testbed, program, pxc_objects};
 
 /// The number of clusters and the number of runs for each measurement.
 const BENCHMARK_SIZES: [(usize, usize); 2] = [(1, 31), (200, 7)];

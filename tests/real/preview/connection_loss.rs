@@ -194,9 +194,12 @@ fn assert_cuts_are_reported(
     // an object.
     assert!(
         error_counts[..=PARTS / 2].iter().all(|count| *count > 0),
-        "{dry_run}: {error_counts:?} of {OBJECT_COUNT}"
+        "{dry_run:?}: {error_counts:?} of {OBJECT_COUNT}"
     );
-    assert_eq!(error_counts[0], OBJECT_COUNT, "{dry_run}: {error_counts:?}");
+    assert_eq!(
+        error_counts[0], OBJECT_COUNT,
+        "{dry_run:?}: {error_counts:?}"
+    );
 }
 
 pub(crate) fn reports_unread_objects_when_the_server_stops(_: &Testbed) {

@@ -205,8 +205,7 @@ pub(crate) fn shows_server_defaults_as_differences_from_the_prediction(testbed: 
     let dry_run = settled.unwrap();
     insta::assert_snapshot!(
         "filled_predicted",
-        env.preview(&change, &["--format", "text"])
-            .transcript()
+        env.preview(&change, &["--format", "text"]).transcript()
     );
     insta::assert_snapshot!(
         "filled_asked",

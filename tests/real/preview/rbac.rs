@@ -10,9 +10,8 @@ use serde_json::{Value, json};
 use super::environment::{PreviewEnv, PreviewOutput, assert_eventually};
 use super::repository::{ChangeRepo, kustomization_files};
 use crate::support::exit_code::{EXTERNAL, FOUND};
-use crate::testbed::Testbed;
-use crate::testbed::pxc_objects;
 use crate::testbed::wait::wait_until;
+use crate::testbed::{Testbed, pxc_objects};
 
 const READ_ONLY_RBAC: &str = include_str!("../../../overlays/rbac/read-only.yaml");
 const DRY_RUN_RBAC: &str = include_str!("../../../overlays/rbac/dry-run.yaml");
@@ -405,11 +404,7 @@ fn check_secret_permission(env: &PreviewEnv, account: &Path, change: &ChangeRepo
 /// allow real writes.
 fn check_dry_run_permissions(env: &PreviewEnv, account: &Path, change: &ChangeRepo) {
     let run_preview = || {
-        let output = env.preview_as(
-            account,
-            change,
-            &["--format", "json", "--server-dry-run"],
-        );
+        let output = env.preview_as(account, change, &["--format", "json", "--server-dry-run"]);
         assert!(!output.stdout.contains("no difference"), "{output:?}");
 
         (

@@ -9,10 +9,9 @@ use leeward_core::preview::schema::KindSchema;
 use serde_json::{Value, json};
 
 use crate::support::schema_diff::first_schema_difference;
-use crate::testbed::Testbed;
 use crate::testbed::kubernetes::ControlPlane;
-use crate::testbed::pxc_objects;
 use crate::testbed::wait::wait_until;
+use crate::testbed::{Testbed, pxc_objects};
 
 /// How long the API server may take to publish a new CRD.
 const SETTLE_TIMEOUT: Duration = Duration::from_mins(1);

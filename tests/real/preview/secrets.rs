@@ -8,8 +8,7 @@ use serde_json::{Value, json};
 use super::environment::{PreviewEnv, assert_eventually};
 use super::repository::{ChangeRepo, kustomization_files};
 use crate::support::exit_code::{EXTERNAL, FOUND};
-use crate::testbed::Testbed;
-use crate::testbed::pxc_objects;
+use crate::testbed::{Testbed, pxc_objects};
 
 const NAMESPACE: &str = "masked";
 

@@ -284,7 +284,9 @@ impl<'a> RepairEnv<'a> {
         assert_eq!(result, Ok(()), "{}", case.name);
 
         // `verify` has to recognize the settings in the Deployment that the operator wrote.
-        let verdict = self.leeward(&repo, "verify --wait-timeout 0 --details").stdout;
+        let verdict = self
+            .leeward(&repo, "verify --wait-timeout 0 --details")
+            .stdout;
         let name = format!("`{CLUSTER}-pitr`");
         assert!(verdict.contains(&name), "{}: {verdict}", case.name);
         assert!(

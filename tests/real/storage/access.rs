@@ -6,9 +6,8 @@
 
 use serde_json::{Value, json};
 
-use super::StorageCase;
 use super::case::{ACCESS_KEY, BUCKET, SECRET_KEY};
-use super::start_minio;
+use super::{StorageCase, start_minio};
 use crate::testbed::Testbed;
 use crate::testbed::s3_server::{S3Options, S3Server};
 

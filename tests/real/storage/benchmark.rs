@@ -11,16 +11,14 @@ use std::time::{Duration, Instant};
 
 use serde_json::json;
 
-use super::StorageCase;
 use super::case::{ACCESS_KEY, BUCKET, SECRET_KEY};
-use super::start_minio;
+use super::{StorageCase, start_minio};
 use crate::preview::benchmark::release_binary;
-use crate::testbed::Testbed;
 use crate::testbed::operator::{CLUSTER, PodExit};
-use crate::testbed::program;
 use crate::testbed::pxc_cluster::PxcCluster;
 use crate::testbed::s3_server::{S3Options, S3Server};
 use crate::testbed::wait::wait_until;
+use crate::testbed::{Testbed, program};
 
 const BENCHMARK_RUNS: usize = 21;
 /// A normal test run only checks that the benchmark works.

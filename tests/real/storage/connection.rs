@@ -4,8 +4,7 @@
 use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::time::Duration;
 
-use super::StorageCase;
-use super::start_minio;
+use super::{StorageCase, start_minio};
 use crate::testbed::Testbed;
 use crate::testbed::s3_server::S3Options;
 use crate::testbed::sandbox::free_port;

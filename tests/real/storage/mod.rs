@@ -10,9 +10,10 @@ pub(crate) mod quorum;
 pub(crate) mod space;
 pub(crate) mod tls;
 
+use case::{ACCESS_KEY, BUCKET, SECRET_KEY, StorageCase};
+
 use crate::testbed::Testbed;
 use crate::testbed::s3_server::{S3Options, S3Server};
-use case::{ACCESS_KEY, BUCKET, SECRET_KEY, StorageCase};
 
 /// Starts MinIO with the bucket and the key that a [`StorageCase`] uses by default.
 fn start_minio(testbed: &Testbed, name: &'static str, options: S3Options) -> S3Server {

@@ -1,7 +1,6 @@
 //! A MinIO that responds but has no quorum, because drives are lost or its peer has not started.
 
-use super::StorageCase;
-use super::start_minio;
+use super::{StorageCase, start_minio};
 use crate::testbed::Testbed;
 use crate::testbed::s3_server::{Drives, S3Options, wait_for_quorum_loss};
 

@@ -1,8 +1,7 @@
 //! Storages that are out of space. Only `--write-probe` can detect this.
 
-use super::StorageCase;
 use super::case::BUCKET;
-use super::start_minio;
+use super::{StorageCase, start_minio};
 use crate::testbed::Testbed;
 use crate::testbed::s3_server::{Drives, S3Options};
 

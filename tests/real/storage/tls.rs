@@ -3,8 +3,7 @@
 
 use serde_json::json;
 
-use super::StorageCase;
-use super::start_minio;
+use super::{StorageCase, start_minio};
 use crate::testbed::Testbed;
 use crate::testbed::certificate::{CertificateAndKey, TestCa, Validity};
 use crate::testbed::s3_server::{S3Options, S3Server};

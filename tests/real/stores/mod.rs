@@ -8,11 +8,12 @@ pub(crate) mod faults;
 mod probe;
 mod version;
 
+use probe::StoreCapabilities;
+use version::detect_version;
+
 use crate::testbed::Testbed;
 use crate::testbed::s3_server::S3Options;
 use crate::testbed::s3_software::S3Software;
-use probe::StoreCapabilities;
-use version::detect_version;
 
 const CUSTOM_REGION: &str = "eu-lab";
 

@@ -1,8 +1,7 @@
 //! Finds the version of an S3 server program, for the table in `docs/guides/leave-storage.md`.
 
-use crate::testbed::Testbed;
-use crate::testbed::program;
 use crate::testbed::s3_software::S3Software;
+use crate::testbed::{Testbed, program};
 
 /// Matches the name and version of the main module in the build information of a Go binary.
 const MODULE: &str = "mod.github.com/[a-z/]+.v[0-9][^[:space:]]*";

@@ -9,14 +9,13 @@ use serde_json::{Value, json};
 
 use crate::support::json::merge_patch;
 use crate::support::stored_backup;
-use crate::testbed::Testbed;
 use crate::testbed::operator::{
     CLUSTER, PodExit, RunningOperator, START_TIMEOUT, SharedAccess, cluster_manifest,
 };
 use crate::testbed::process::{run_checked, search_path};
-use crate::testbed::program;
 use crate::testbed::s3_server::S3Server;
 use crate::testbed::wait::wait_until;
+use crate::testbed::{Testbed, program};
 
 /// How long to wait for a run of a schedule that fires every minute.
 pub(crate) const SCHEDULE_TIMEOUT: Duration = Duration::from_mins(3);

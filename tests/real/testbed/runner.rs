@@ -7,11 +7,10 @@ use std::path::PathBuf;
 
 use serde_json::{Value, json};
 
-use super::Testbed;
 use super::gitea::GiteaRepo;
 use super::process::run_checked;
-use super::program;
 use super::sandbox::unique_number;
+use super::{Testbed, program};
 
 /// A runner for the jobs of one repository.
 pub(crate) struct ActionsRunner<'a> {

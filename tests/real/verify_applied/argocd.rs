@@ -12,11 +12,10 @@ use super::{
     expect_result,
 };
 use crate::controllers::config_map_files;
-use crate::testbed::Testbed;
 use crate::testbed::argocd::{ArgoApplyMode, ArgoSyncPolicy, application};
 use crate::testbed::flux::deployer_name;
 use crate::testbed::gitea::{FileTree, GiteaRepo};
-use crate::testbed::pxc_objects;
+use crate::testbed::{Testbed, pxc_objects};
 
 /// The name of the test's repository.
 const NAME: &str = "applied-argo";

@@ -11,10 +11,9 @@ use serde_json::{Value, json};
 use super::{
     ExpectedCheck, NEW_SIZE, OLD_SIZE, check_commit_applied, cluster_files, expect_result,
 };
-use crate::testbed::Testbed;
 use crate::testbed::flux::{deployer_name, kustomization};
 use crate::testbed::gitea::{FileTree, GiteaRepo};
-use crate::testbed::pxc_objects;
+use crate::testbed::{Testbed, pxc_objects};
 
 /// The name of the test's repository.
 const NAME: &str = "applied-flux";

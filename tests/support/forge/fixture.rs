@@ -3,8 +3,10 @@
 use std::thread;
 use std::time::Duration;
 
+use leeward_adapters::forge::{
+    Forge, ForgeEnvironment, ForgeKind, Marker, Project, PullRequestSpec, Token,
+};
 use leeward_core::failure::Failure;
-use leeward_adapters::forge::{Forge, ForgeEnvironment, ForgeKind, Marker, Project, PullRequestSpec, Token};
 use leeward_core::model::incident::Stage;
 use leeward_core::model::name::IncidentId;
 

@@ -7,8 +7,8 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use leeward_core::failure::{FailureKind, hint_of, kind_of};
 use leeward_adapters::git::{BranchUpdate, Commit, CommitRequest, Repository, Signing};
+use leeward_core::failure::{FailureKind, hint_of, kind_of};
 use leeward_core::model::path::RepoPath;
 
 use crate::support::repo::{NOW, TestRepo, files_below};

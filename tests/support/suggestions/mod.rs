@@ -278,7 +278,9 @@ fn only_prints_help(args: &[String]) -> Result<bool, String> {
     }
 
     let is_help = match leeward::validate_arguments(
-        std::iter::once("leeward").chain(args.iter().map(String::as_str)).map(Into::into),
+        std::iter::once("leeward")
+            .chain(args.iter().map(String::as_str))
+            .map(Into::into),
     ) {
         Ok(()) => false,
         Err(error) if error.use_stderr() => return Err(format!("clap rejects it: {error}")),

@@ -1,11 +1,12 @@
 //! The input and output of a build, shared by the built-in builder and the external program.
 
-use super::Extent;
 use leeward_core::discovery::{Controller, Root};
-use leeward_kustomize::files::Files;
-use leeward_kustomize::restrict::Restrictor;
 use leeward_core::model::object::Object;
 use leeward_core::model::path::RepoPath;
+use leeward_kustomize::files::Files;
+use leeward_kustomize::restrict::Restrictor;
+
+use super::Extent;
 
 #[derive(Clone, Copy)]
 pub(super) struct BuildTask<'a> {

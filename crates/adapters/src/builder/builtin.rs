@@ -3,13 +3,14 @@
 
 use std::collections::BTreeSet;
 
-use super::built::{BuildOutput, BuildTask, BuiltObject};
-use super::output;
 use leeward_core::failure::{Failure, external, refused};
-use leeward_kustomize::{BuildError, Cache, Limits, Options, Version};
 use leeward_core::model::object::Object;
 use leeward_core::model::remote_address::VENDOR_HINT;
 use leeward_core::suggestion::{Flag, Hint};
+use leeward_kustomize::{BuildError, Cache, Limits, Options, Version};
+
+use super::built::{BuildOutput, BuildTask, BuiltObject};
+use super::output;
 
 /// The name in reports. Section 6.6 of `docs/internals/conventions.md` explains the range of
 /// versions.
@@ -21,7 +22,10 @@ pub(super) fn build(
     task: &BuildTask,
     cache: &Cache,
     version: Version,
-) -> (Result<leeward_kustomize::Built, BuildError>, BTreeSet<&'static str>) {
+) -> (
+    Result<leeward_kustomize::Built, BuildError>,
+    BTreeSet<&'static str>,
+) {
     let options = Options {
         restrictor: task.restrictor,
         extent: task.extent,

@@ -10,19 +10,19 @@ use std::process::Command;
 use std::time::Duration;
 
 use anyhow::Context as _;
+use leeward_core::discovery::kustomization::{KUSTOMIZATION_FILE_NAMES, find_in_folder};
+use leeward_core::discovery::{FOLDER_FIELDS, read_build_input, resolve};
+use leeward_core::failure::{Failure, external, refused};
+use leeward_core::model::path::RepoPath;
+use leeward_core::model::yaml;
+use leeward_kustomize::encoding;
+use leeward_kustomize::files::{Entry, Files, Patched};
 use memchr::memmem;
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
 use super::export::ExportedRoot;
 use super::{error_message, sandbox};
-use leeward_core::discovery::kustomization::{KUSTOMIZATION_FILE_NAMES, find_in_folder};
-use leeward_core::discovery::{FOLDER_FIELDS, read_build_input, resolve};
-use leeward_core::failure::{Failure, external, refused};
-use leeward_kustomize::encoding;
-use leeward_kustomize::files::{Entry, Files, Patched};
-use leeward_core::model::path::RepoPath;
-use leeward_core::model::yaml;
 use crate::system::process::ExitReason;
 
 /// The fields of a chart that are safe to pass on. kustomize ignores case, but this list does not, so

@@ -7,11 +7,11 @@
 
 use std::collections::BTreeSet;
 
+use leeward_core::model::object::child_pointer;
 use serde_json::Value;
 
 use super::Extent;
 use super::built::{BuildOutput, BuiltObject};
-use leeward_core::model::object::child_pointer;
 
 /// Marks an object that kustomize uses during the build but leaves out of the output.
 const LOCAL_CONFIG_ANNOTATION: &str = "/metadata/annotations/config.kubernetes.io~1local-config";

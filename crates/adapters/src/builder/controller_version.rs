@@ -3,12 +3,12 @@
 
 use std::sync::LazyLock;
 
-use regex::Regex;
-
-use super::built::BuildTask;
 use leeward_kustomize::encoding::lossy_text;
 use leeward_kustomize::files::{Entry, Files};
 use leeward_kustomize::{ReadError, Version};
+use regex::Regex;
+
+use super::built::BuildTask;
 
 /// Returns `None` if the repository has no controller image, or several with different kustomize
 /// versions.
@@ -101,8 +101,9 @@ fn version_in_argo_cd(major: u32, minor: u32) -> Version {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use leeward_kustomize::Memory;
+
+    use super::*;
 
     #[test]
     fn detects_the_version_if_all_controller_images_agree() {

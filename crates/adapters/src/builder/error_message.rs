@@ -2,9 +2,8 @@
 
 use std::sync::LazyLock;
 
-use regex::Regex;
-
 use leeward_core::redact::redact_lines;
+use regex::Regex;
 
 /// klog, the logging library of `kubectl`, writes this between its header and an error.
 const KLOG_ERROR_PREFIX: &str = "\"command failed\" err=";

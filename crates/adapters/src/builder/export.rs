@@ -10,16 +10,16 @@ use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
-use serde_json::Value;
-use tempfile::TempDir;
-
 use leeward_core::discovery::kustomization::{self, Kustomization};
 use leeward_core::discovery::{list_build_inputs, read_build_input, resolve};
 use leeward_core::failure::{external, refused};
-use leeward_kustomize::encoding;
-use leeward_kustomize::files::{Entry, Files};
 use leeward_core::model::path::RepoPath;
 use leeward_core::model::yaml;
+use leeward_kustomize::encoding;
+use leeward_kustomize::files::{Entry, Files};
+use serde_json::Value;
+use tempfile::TempDir;
+
 use crate::system::atomic_file::{self, WriteMode};
 
 /// The temporary copy of a root. It is deleted on drop.

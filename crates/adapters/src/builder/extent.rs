@@ -4,10 +4,10 @@
 //! The program cannot stop early, so the fields of later phases are removed from the root's
 //! kustomization instead. Section 6.1 of `docs/internals/conventions.md` lists the phases.
 
+use leeward_core::discovery::kustomization::Kustomization;
 use serde_json::{Map, Value, json};
 
 use super::Extent;
-use leeward_core::discovery::kustomization::Kustomization;
 
 /// The fields for loading and generating resources. They are in lower case, because kustomize
 /// ignores case.
@@ -51,8 +51,9 @@ pub(super) fn without_fields_after_extent(kustomization: &Kustomization, extent:
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use leeward_core::model::path::RepoPath;
+
+    use super::*;
 
     /// Returns a kustomization with fields of every phase.
     fn mixed_case_kustomization() -> Kustomization {

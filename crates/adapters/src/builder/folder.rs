@@ -127,11 +127,12 @@ mod tests {
     use std::thread;
     use std::time::Duration;
 
+    use leeward_core::model::path::RepoPath;
+    use leeward_kustomize::restrict::Restrictor;
+
     use super::*;
     use crate::builder::export::ExportedRoot;
     use crate::builder::{Builder, BuilderChoice, Extent};
-    use leeward_kustomize::restrict::Restrictor;
-    use leeward_core::model::path::RepoPath;
 
     /// Returns the error from building `folder`, or from exporting it for the program. Panics if
     /// that hangs.

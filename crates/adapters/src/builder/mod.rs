@@ -11,15 +11,15 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
 use anyhow::Context as _;
-
 use leeward_core::discovery::remote::{LocalizedFiles, RemoteSource, localize};
-use crate::errors::to_failure;
 use leeward_core::failure::{Failure, FailureKind, external, kind_of, refused};
+use leeward_core::model::path::RepoPath;
+use leeward_core::suggestion::{Flag, Hint};
 use leeward_kustomize::files::Files;
 use leeward_kustomize::restrict::Restrictor;
 use leeward_kustomize::{BuildError, Cache, Version};
-use leeward_core::model::path::RepoPath;
-use leeward_core::suggestion::{Flag, Hint};
+
+use crate::errors::to_failure;
 use built::BuildTask;
 use charts::ChartRenderer;
 use program::KustomizeProgram;
@@ -39,6 +39,7 @@ mod root;
 mod sandbox;
 
 pub use leeward_kustomize::Extent;
+
 pub use built::{BuildOutput, BuiltObject};
 pub use charts::list_chart_entries;
 pub use folder::LocalFiles;
@@ -160,6 +161,7 @@ impl Builder {
     }
 
     /// Returns a fork that renders `helmCharts`, without affecting this builder.
+    #[must_use]
     pub fn fork_with_charts(&self, repositories: BTreeSet<String>) -> Self {
         let fork = Self {
             charts: Arc::default(),
@@ -195,6 +197,7 @@ impl Builder {
     }
 
     /// Like [`Self::fork`], for the same commit, so that its kustomize version is looked up once.
+    #[must_use]
     pub fn fork_for_same_commit(&self) -> Self {
         Self {
             version: Arc::clone(&self.version),

@@ -1,10 +1,10 @@
 //! Parses the YAML stream that a build prints.
 
 use anyhow::Context as _;
-
-use super::built::{BuildOutput, BuiltObject};
 use leeward_core::model::object::Object;
 use leeward_core::model::yaml;
+
+use super::built::{BuildOutput, BuiltObject};
 
 /// Every document is a mapping, so an unindented `---` is never part of one.
 const DOCUMENT_SEPARATOR: &str = "\n---\n";

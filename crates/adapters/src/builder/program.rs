@@ -8,21 +8,20 @@ use std::ffi::OsStr;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::sync::LazyLock;
-use std::sync::OnceLock;
+use std::sync::{LazyLock, OnceLock};
 use std::time::Duration;
 
 use anyhow::Context as _;
+use leeward_core::failure::{Failure, refused};
+use leeward_core::suggestion::SuggestedCommand;
+use leeward_kustomize::Version;
+use leeward_kustomize::restrict::Restrictor;
 use regex::Regex;
 
 use super::built::{BuildOutput, BuildTask};
 use super::charts::ChartRenderer;
 use super::export::ExportedRoot;
 use super::{Extent, error_message, extent, output, sandbox};
-use leeward_core::failure::{Failure, refused};
-use leeward_kustomize::Version;
-use leeward_kustomize::restrict::Restrictor;
-use leeward_core::suggestion::SuggestedCommand;
 use crate::system::process::ExitReason;
 
 const VERSION_TIMEOUT: Duration = Duration::from_secs(10);

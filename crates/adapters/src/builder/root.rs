@@ -1,18 +1,18 @@
 //! Builds a root, which is either a kustomization or a file of Helm values.
 
 use anyhow::Context as _;
-
-use super::{BuildOutput, Builder, BuiltObject, Extent};
 use leeward_core::discovery::{BuildSettings, Controller, PreparedBuild, Root, read_build_input};
-use crate::errors::to_failure;
 use leeward_core::failure::{FailureKind, kind_of};
-use leeward_kustomize::encoding;
-use leeward_kustomize::files::Files;
-use leeward_kustomize::restrict::Restrictor;
 use leeward_core::model::helm::FileDocument;
 use leeward_core::model::object::Object;
 use leeward_core::model::path::RepoPath;
 use leeward_core::model::yaml;
+use leeward_kustomize::encoding;
+use leeward_kustomize::files::Files;
+use leeward_kustomize::restrict::Restrictor;
+
+use super::{BuildOutput, Builder, BuiltObject, Extent};
+use crate::errors::to_failure;
 
 impl Builder {
     /// Builds the kustomization of a root, with the settings of its first owner. For a file of Helm

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use leeward_core::failure::external;
 use leeward_core::suggestion::{Flag, Hint};
+
 use crate::system::process::{self, ExitReason, ProcessOutput};
 
 const MAX_OUTPUT_BYTES: u64 = 256 << 20;

@@ -10,6 +10,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::Context as _;
+use leeward_core::failure::{Failure, refused};
 use reqwest::Method;
 use serde_json::{Value, json};
 
@@ -19,7 +20,6 @@ use super::body::digest;
 use super::error::{ApiError, ApiErrorKind};
 use super::find::TokenUser;
 use super::types::{Comment, CommentCounts};
-use leeward_core::failure::{Failure, refused};
 
 /// The maximum number of passes over the comments. Remaining duplicates are left for the next run.
 const MAX_PASSES: usize = 5;

@@ -3,15 +3,15 @@
 //!
 //! Nothing here uses the network. Credentials in the remote URL appear in no result or error.
 
+use leeward_core::failure::{Failure, external, refused};
+use leeward_core::model::git_address::GitAddress;
+use leeward_core::model::percent;
+use leeward_core::suggestion::{ArgumentValue, Flag, Hint, SuggestedCommand, placeholder};
 use reqwest::Url;
 
 use super::environment::ForgeEnvironment;
 use super::kind::ForgeKind;
-use leeward_core::failure::{Failure, external, refused};
-use leeward_core::model::git_address::GitAddress;
-use leeward_core::model::percent;
 use crate::net::http_client::is_loopback;
-use leeward_core::suggestion::{ArgumentValue, Flag, Hint, SuggestedCommand, placeholder};
 
 /// A project on a forge.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -130,7 +130,7 @@ impl Project {
     }
 
     /// Returns host and port of the API.
-    pub fn host(&self) -> String {
+    pub(crate) fn host(&self) -> String {
         Url::parse(&self.api_url).map_or_default(|url| url.authority().to_owned())
     }
 

@@ -6,12 +6,12 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use leeward_core::redact::FORGE_TOKENS;
 use reqwest::Url;
 use secrecy::SecretString;
 
 use super::detect::Project;
 use super::kind::ForgeKind;
-use leeward_core::redact::FORGE_TOKENS;
 
 const PLAIN_VARIABLES: [&str; 13] = [
     "GITHUB_SERVER_URL",

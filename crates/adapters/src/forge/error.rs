@@ -3,14 +3,14 @@
 
 use std::time::Duration;
 
+use leeward_core::failure::{Failure, external};
+use leeward_core::redact::Redactor;
+use leeward_core::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
 use serde_json::Value;
 
 use super::detect::Project;
 use super::kind::ForgeKind;
 use super::response::ForgeResponse;
-use leeward_core::failure::{Failure, external};
-use leeward_core::redact::Redactor;
-use leeward_core::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
 
 const MAX_MESSAGE_CHARS: usize = 400;
 

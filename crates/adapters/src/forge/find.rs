@@ -8,6 +8,7 @@
 use std::time::Duration;
 
 use anyhow::Context as _;
+use backon::{BackoffBuilder as _, ExponentialBuilder};
 
 use super::Forge;
 use super::api::{ClosedSearch, parse_author};
@@ -15,11 +16,13 @@ use super::body::{has_marker, has_other_plan};
 use super::error::{ApiError, ApiErrorKind};
 use super::kind::ForgeKind;
 use super::types::{Author, Marker, PullRequest, PullRequestSpec, PullRequestState};
-use backon::{BackoffBuilder as _, ExponentialBuilder};
 
 /// The polls for another run to open the pull request, for at least six seconds. Jitter keeps
 /// concurrent runs from giving up at the same moment.
-const OPEN_POLLS: ExponentialBuilder = ExponentialBuilder::new().with_min_delay(Duration::from_millis(400)).with_max_times(4).with_jitter();
+const OPEN_POLLS: ExponentialBuilder = ExponentialBuilder::new()
+    .with_min_delay(Duration::from_millis(400))
+    .with_max_times(4)
+    .with_jitter();
 /// The polls for another run to add the labels, for at least one second.
 const LABEL_POLLS: ExponentialBuilder = OPEN_POLLS.with_max_times(2);
 
@@ -208,10 +211,11 @@ fn pause_for_other_run(delay: Duration) {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
-    use crate::forge::body::new_description;
     use leeward_core::model::incident::Stage;
     use leeward_core::model::name::IncidentId;
+
+    use super::*;
+    use crate::forge::body::new_description;
 
     fn marker(plan: &str) -> Marker {
         Marker::new(&IncidentId::parse("minio-a-1122").unwrap(), Stage::Protect).with_plan(plan)

@@ -4,6 +4,7 @@
 //! Its lookup by base and head returns an arbitrary match, so that is used only to test whether one
 //! exists.
 
+use leeward_core::model::percent;
 use reqwest::Method;
 use serde_json::{Value, json};
 
@@ -14,7 +15,6 @@ use super::api::{
 use super::error::{ApiError, ApiErrorKind};
 use super::kind::ForgeKind;
 use super::types::{PullRequest, PullRequestSpec};
-use leeward_core::model::percent;
 
 pub(super) struct Gitea;
 

@@ -1,5 +1,6 @@
 //! The API of GitHub and GitHub Enterprise.
 
+use leeward_core::model::percent;
 use serde_json::{Value, json};
 
 use super::api::{
@@ -7,7 +8,6 @@ use super::api::{
 };
 use super::error::{ApiError, ApiErrorKind};
 use super::types::{PullRequest, PullRequestSpec};
-use leeward_core::model::percent;
 
 /// GitHub marks a draft with a field instead of a title prefix.
 const NO_DRAFT_PREFIXES: &[&str] = &[];

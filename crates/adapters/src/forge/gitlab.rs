@@ -5,6 +5,8 @@
 
 use std::collections::BTreeSet;
 
+use backon::BlockingRetryable as _;
+use leeward_core::model::percent;
 use reqwest::Method;
 use serde_json::{Value, json};
 
@@ -15,9 +17,7 @@ use super::api::{
 use super::error::{ApiError, ApiErrorKind};
 use super::kind::ForgeKind;
 use super::retry::UNKNOWN_BRANCH_BACKOFF;
-use backon::BlockingRetryable as _;
 use super::types::{PullRequest, PullRequestSpec, PullRequestState};
-use leeward_core::model::percent;
 
 pub(super) struct GitLab;
 

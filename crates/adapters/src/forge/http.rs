@@ -7,6 +7,8 @@
 use std::cell::Cell;
 use std::time::{Duration, Instant};
 
+use leeward_core::failure::{Failure, external, refused};
+use leeward_core::redact::Redactor;
 use reqwest::header::{HeaderMap, HeaderName, HeaderValue};
 use reqwest::{Client, Method, Url};
 use secrecy::ExposeSecret as _;
@@ -21,10 +23,8 @@ use super::response::{ForgeResponse, TokenHeaders};
 use super::retry::{self, Idempotence};
 use super::token::Token;
 use super::transport;
-use leeward_core::failure::{Failure, external, refused};
 use crate::net::http_client;
 use crate::net::http_client::is_loopback;
-use leeward_core::redact::Redactor;
 
 const MAX_RESPONSE_MIB: usize = 64;
 /// The page limit, which guards against a list that never ends.

@@ -31,8 +31,8 @@ use std::cell::{Cell, OnceCell};
 use std::time::Duration;
 
 use jiff::Timestamp;
-
 use leeward_core::failure::Failure;
+
 use api::{Api, ProjectClient};
 pub use comments::comment_name;
 pub use detect::Project;
@@ -47,12 +47,12 @@ pub use kind::ForgeKind;
 pub use permission::PullRequestPermission;
 pub use token::Token;
 pub use types::{
-    Author, CommentCounts, Marker, PullRequest, PullRequestAction, PullRequestOutcome,
-    PullRequestSpec, PullRequestState, ReopenPolicy,
+    CommentCounts, Marker, PullRequest, PullRequestAction, PullRequestOutcome, PullRequestSpec,
+    PullRequestState, ReopenPolicy,
 };
 
 /// The number of bytes reserved for the hidden markers in a pull request description.
-pub const MARKER_BYTES: usize = 512;
+pub(crate) const MARKER_BYTES: usize = 512;
 
 /// An authenticated client for one project on a forge.
 pub struct Forge {

@@ -5,17 +5,16 @@
 //! the description.
 
 use anyhow::Context as _;
+use leeward_core::failure::{Failure, refused};
+use leeward_core::suggestion::{Flag, Hint, placeholder};
 
-use super::Forge;
-use super::body;
 use super::error::{ApiError, ApiErrorKind};
 use super::find::missing_names;
 use super::types::{
     Marker, PullRequest, PullRequestAction, PullRequestOutcome, PullRequestSpec, PullRequestState,
     ReopenPolicy,
 };
-use leeward_core::failure::{Failure, refused};
-use leeward_core::suggestion::{Flag, Hint, placeholder};
+use super::{Forge, body};
 
 /// A title length that every forge accepts, even with a draft prefix added.
 const MAX_TITLE_CHARS: usize = 240;

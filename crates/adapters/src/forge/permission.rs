@@ -5,13 +5,13 @@
 //! of token.
 
 use jiff::Timestamp;
+use leeward_core::failure::Failure;
 use serde_json::Value;
 
 use super::Forge;
 use super::error::{ApiError, ApiErrorKind};
 use super::find::TokenUser;
 use super::kind::ForgeKind;
-use leeward_core::failure::Failure;
 
 /// The lowest access level on GitLab that may push a branch.
 const GITLAB_DEVELOPER: u64 = 30;

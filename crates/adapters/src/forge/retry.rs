@@ -6,11 +6,11 @@
 
 use std::time::Duration;
 
+use backon::{BackoffBuilder as _, ExponentialBuilder};
 use jiff::Timestamp;
 
 use super::error::{ApiError, ApiErrorKind, Retry};
 use super::response::ForgeResponse;
-use backon::{BackoffBuilder as _, ExponentialBuilder};
 
 /// Enough retries to outlast a restart of about ten seconds.
 pub(super) const MAX_RETRIES: usize = 6;
@@ -18,9 +18,13 @@ pub(super) const MAX_RETRIES: usize = 6;
 pub(super) const MAX_INITIAL_RETRIES: usize = 4;
 /// The limit for status 500, which is less likely to pass than a gateway error.
 const MAX_INTERNAL_ERROR_RETRIES: usize = 3;
-const BACKOFF: ExponentialBuilder = ExponentialBuilder::new().with_min_delay(Duration::from_millis(200)).with_max_times(MAX_RETRIES);
+const BACKOFF: ExponentialBuilder = ExponentialBuilder::new()
+    .with_min_delay(Duration::from_millis(200))
+    .with_max_times(MAX_RETRIES);
 /// GitLab's API can take 40 seconds to learn of a pushed branch. These retries span a minute.
-pub(super) const UNKNOWN_BRANCH_BACKOFF: ExponentialBuilder = ExponentialBuilder::new().with_min_delay(Duration::from_millis(500)).with_max_times(7);
+pub(super) const UNKNOWN_BRANCH_BACKOFF: ExponentialBuilder = ExponentialBuilder::new()
+    .with_min_delay(Duration::from_millis(500))
+    .with_max_times(7);
 /// GitHub's recommended wait after a secondary rate limit that specifies no time.
 const SECONDARY_LIMIT_WAIT: Duration = Duration::from_mins(1);
 /// How much of a response is searched for the message of a rate limit.

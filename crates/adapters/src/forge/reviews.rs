@@ -1,11 +1,11 @@
 //! Asks for reviews, and keeps an earlier approval from merging a plan that has changed since.
 
 use anyhow::Context as _;
+use leeward_core::failure::Failure;
 
 use super::error::{ApiError, ApiErrorKind};
 use super::find::missing_names;
 use super::{Forge, ForgeKind, PullRequest, PullRequestSpec};
-use leeward_core::failure::Failure;
 
 /// The hint for a failed request to a team on GitHub. The token of a CI job cannot read teams.
 const TEAM_HINT: &str = "check the name of the team, and use a token with the organization's permission \"Members: read\"";

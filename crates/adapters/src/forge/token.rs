@@ -5,12 +5,12 @@
 
 use std::fmt;
 
+use leeward_core::failure::{Failure, external};
 use secrecy::SecretString;
 
 use super::detect::{Project, is_github_cloud};
 use super::environment::ForgeEnvironment;
 use super::kind::ForgeKind;
-use leeward_core::failure::{Failure, external};
 
 const GITHUB_TOKENS: [&str; 2] = ["GH_TOKEN", "GITHUB_TOKEN"];
 const ENTERPRISE_TOKENS: [&str; 2] = ["GH_ENTERPRISE_TOKEN", "GITHUB_ENTERPRISE_TOKEN"];

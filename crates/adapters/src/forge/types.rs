@@ -95,8 +95,8 @@ pub struct PullRequest {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Author {
-    pub name: String,
-    pub is_bot: bool,
+    pub(crate) name: String,
+    pub(crate) is_bot: bool,
 }
 
 /// What to do if the pull request is already closed or merged. The default is to do nothing.
@@ -129,7 +129,7 @@ pub enum PullRequestAction {
     Nothing,
 }
 
-leeward_core::impl_as_str!(PullRequestAction:
+leeward_core::impl_as_str!(pub PullRequestAction:
     Created "created", Updated "updated", Reopened "reopened", Closed "closed", Nothing "none"
 );
 

@@ -2,12 +2,12 @@
 //! source that a GitOps controller follows. URLs are returned without credentials.
 
 use anyhow::Context as _;
+use leeward_core::model::url::without_user;
 
 use super::error::git_error;
 use super::open::Repository;
 use super::revision::Base;
 use super::tree::Tree;
-use leeward_core::model::url::without_user;
 
 /// The branch that merging a proposal updates.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

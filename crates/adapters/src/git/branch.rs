@@ -11,14 +11,14 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
 use git2::{ErrorCode, Oid};
+use leeward_core::failure::{Failure, external, refused};
+use leeward_core::suggestion::{SuggestedCommand, quoted};
 
 use super::branch_name::{PROBE_BRANCH, incident_from_branch, is_proposal_branch};
 use super::commit_info::Commit;
 use super::error::git_error;
 use super::hints;
 use super::open::Repository;
-use leeward_core::failure::{Failure, external, refused};
-use leeward_core::suggestion::{SuggestedCommand, quoted};
 
 /// Error context for a branch that another process locked or moved. The caller can try again.
 #[derive(Debug, thiserror::Error)]

@@ -9,18 +9,21 @@ use std::thread::sleep;
 use std::time::Duration;
 
 use anyhow::Context as _;
-use git2::{Oid, Reference};
-
 use backon::{BackoffBuilder as _, ExponentialBuilder};
+use git2::{Oid, Reference};
+use leeward_core::failure::{Failure, external, refused};
+use leeward_core::suggestion::{Flag, Hint, SuggestedCommand};
+
 use super::commit_info::Commit;
 use super::hints;
 use super::remote::{Remote, RemoteError, RemoteErrorKind, RemoteRefs};
 use super::revision::Base;
-use leeward_core::failure::{Failure, external, refused};
-use leeward_core::suggestion::{Flag, Hint, SuggestedCommand};
 
 /// The number of attempts for a fetch that collides with another process.
-const FETCH_BACKOFF: ExponentialBuilder = ExponentialBuilder::new().with_min_delay(Duration::from_millis(50)).with_max_times(4).with_jitter();
+const FETCH_BACKOFF: ExponentialBuilder = ExponentialBuilder::new()
+    .with_min_delay(Duration::from_millis(50))
+    .with_max_times(4)
+    .with_jitter();
 
 /// The start of every fetch command. An empty `--refmap` stops the configured refspecs from
 /// updating other references.

@@ -5,11 +5,11 @@
 
 use anyhow::Context as _;
 use git2::{Signature, Time};
+use leeward_core::failure::refused;
 
 use super::config::{GitConfig, env_variable};
 use super::error::git_error;
 use super::hints;
-use leeward_core::failure::refused;
 
 /// Returns the signature for `role`, which is `author` or `committer`, dated `now` in UTC.
 ///

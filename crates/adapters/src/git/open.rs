@@ -9,6 +9,8 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
 use git2::{Config, ErrorCode, RepositoryOpenFlags};
+use leeward_core::failure::{Failure, refused};
+use leeward_core::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
 
 use super::blob_cache::BlobCache;
 use super::commit_info::CommitCache;
@@ -17,8 +19,6 @@ use super::folder::FolderCache;
 use super::hints;
 use super::history_cache::FirstParentHistory;
 use super::remote_urls::RemoteUrlCache;
-use leeward_core::failure::{Failure, refused};
-use leeward_core::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
 
 /// Lets the search for a repository go all the way up to the root folder.
 const NO_CEILING_DIRS: [&str; 0] = [];
@@ -114,12 +114,8 @@ impl Repository {
         self.linked_work_tree.as_ref().unwrap_or(&self.raw)
     }
 
-    /// Returns the Git folder from which [`Self::open`] finds the same work tree.
-    pub fn git_folder(&self) -> &Path {
-        self.work_tree_handle().path()
-    }
-
     /// Makes this handle use caches that the other handles of one run share.
+    #[must_use]
     pub fn with_caches(self, blobs: BlobCache, remote_urls: RemoteUrlCache) -> Self {
         Self {
             blobs,

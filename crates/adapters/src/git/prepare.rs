@@ -16,6 +16,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use git2::Oid;
+use leeward_core::failure::{Failure, refused};
+use leeward_core::model::path::RepoPath;
+use leeward_core::suggestion::{Flag, Hint, placeholder};
+use leeward_kustomize::files::Files;
 
 use super::branch::BranchHeads;
 use super::commit_info::Commit;
@@ -27,10 +31,6 @@ use super::published_branch::BranchMerge;
 use super::tree::Tree;
 use super::user_changes::MergeTrees;
 use super::write::TreeChanges;
-use leeward_core::failure::{Failure, refused};
-use leeward_kustomize::files::Files;
-use leeward_core::model::path::RepoPath;
-use leeward_core::suggestion::{Flag, Hint, placeholder};
 
 /// The changes to commit.
 #[derive(Debug, Clone, Copy)]

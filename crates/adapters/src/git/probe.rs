@@ -6,9 +6,9 @@ use std::thread::sleep;
 use anyhow::ensure;
 use jiff::Timestamp;
 
-use super::publish::push_attempts;
 use super::branch_name::{PROBE_BRANCH, incident_from_branch};
 use super::identity::configured_identity;
+use super::publish::push_attempts;
 use super::push::{Attempt, join_messages};
 use super::trailers::INCIDENT_TRAILER;
 use super::{PUSH_ATTEMPTS, PushOutcome, PushRejection, Remote, Signing};

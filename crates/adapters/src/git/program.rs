@@ -13,10 +13,10 @@ use std::sync::OnceLock;
 use std::time::Duration;
 
 use anyhow::Context as _;
+use leeward_core::failure::external;
 
 use super::config::{GitConfig, env_variable};
 use super::open::Repository;
-use leeward_core::failure::external;
 use crate::system::process::{ExitReason, ProcessOutput, run_until};
 
 /// The oldest major and minor version that has all the options in use.

@@ -10,20 +10,25 @@ use std::thread::sleep;
 use std::time::Duration;
 
 use backon::{BackoffBuilder as _, ExponentialBuilder};
+use leeward_core::failure::{Failure, refused};
+use leeward_core::suggestion::{Flag, Hint, SuggestedCommand};
+
 use super::branch::BranchContention;
 use super::branch_name::is_proposal_branch;
 use super::commit_info::Commit;
 use super::hints;
 use super::push::{Attempt, PushOutcome};
 use super::remote::{Remote, RemoteError};
-use leeward_core::failure::{Failure, refused};
-use leeward_core::suggestion::{Flag, Hint, SuggestedCommand};
 
 /// The default number of attempts for a push that loses a race.
 pub const PUSH_ATTEMPTS: u32 = 5;
 
 /// The pauses after lost races. Jitter keeps competing processes from colliding again.
-const PUSH_BACKOFF: ExponentialBuilder = ExponentialBuilder::new().with_min_delay(Duration::from_millis(200)).with_max_delay(Duration::from_secs(10)).without_max_times().with_jitter();
+const PUSH_BACKOFF: ExponentialBuilder = ExponentialBuilder::new()
+    .with_min_delay(Duration::from_millis(200))
+    .with_max_delay(Duration::from_secs(10))
+    .without_max_times()
+    .with_jitter();
 
 /// Returns the number of each attempt to push, with the pause before it.
 pub(super) fn push_attempts(count: u32) -> impl Iterator<Item = (u32, Duration)> {

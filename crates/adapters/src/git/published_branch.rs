@@ -1,5 +1,7 @@
 //! Reads a proposal branch as the remote has it, predicts its merge, and adds a commit to it.
 
+use leeward_core::failure::{external, refused};
+
 use super::branch_name::incident_from_branch;
 use super::commit_info::Commit;
 use super::diff::{diff_trees, path_text};
@@ -13,7 +15,6 @@ use super::trailers::belongs_to_incident;
 use super::tree::Tree;
 use super::user_changes::MergeTrees;
 use super::write::{TreeChanges, can_hold_file};
-use leeward_core::failure::{external, refused};
 
 /// The trailer that lists the clusters of a proposal, separated by spaces.
 const CLUSTERS_TRAILER: &str = "Leeward-Clusters";

@@ -9,13 +9,13 @@ use std::thread::sleep;
 use std::time::Duration;
 
 use git2::Oid;
+use leeward_core::failure::{Failure, external};
+use leeward_core::suggestion::SuggestedCommand;
 
 use super::commit_info::Commit;
 use super::porcelain::{RefStatus, parse_ref_status};
 use super::rejection::{PushRejection, is_race};
 use super::remote::{Remote, RemoteError, RemoteErrorKind};
-use leeward_core::failure::{Failure, external};
-use leeward_core::suggestion::SuggestedCommand;
 
 /// The time that a server gets to finish a push for which it has reported no status.
 const UNCONFIRMED_PUSH_DELAY: Duration = Duration::from_millis(250);

@@ -2,9 +2,10 @@
 //!
 //! A lost race is worth retrying and a rejection is not, so the two have to be told apart.
 
+use leeward_core::suggestion::{Arguments, Flag, Hint, SuggestedCommand, placeholder};
+
 use super::branch_name::is_proposal_branch;
 use super::hints;
-use leeward_core::suggestion::{Arguments, Flag, Hint, SuggestedCommand, placeholder};
 
 /// The reason why a server rejected a push.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -7,6 +7,13 @@ use std::time::Duration;
 
 use anyhow::Context as _;
 use git2::Oid;
+use leeward_core::failure::{Failure, refused};
+use leeward_core::model::name::closest_name;
+use leeward_core::model::percent::percent_decode;
+use leeward_core::model::raw_url::RawUrl;
+use leeward_core::model::url::without_user;
+use leeward_core::redact::{FORGE_TOKENS, Redactor};
+use leeward_core::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
 
 use super::branch_name::is_proposal_branch;
 use super::config::{GitConfig, env_variable};
@@ -15,14 +22,7 @@ use super::open::Repository;
 use super::program::GitProgram;
 use super::rejection::classify;
 use super::remote_urls::RemoteUrls;
-use leeward_core::failure::{Failure, refused};
-use leeward_core::model::name::closest_name;
-use leeward_core::model::percent::percent_decode;
-use leeward_core::model::url::without_user;
-use leeward_core::redact::{FORGE_TOKENS, Redactor};
-use leeward_core::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
 use crate::system::process::{ExitReason, ProcessOutput};
-use leeward_core::model::raw_url::RawUrl;
 
 /// A remote to fetch from and push to.
 pub struct Remote<'repo> {

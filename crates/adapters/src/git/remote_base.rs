@@ -7,6 +7,9 @@ use std::path::Path;
 use std::time::Duration;
 
 use git2::Oid;
+use leeward_core::failure::{external, refused};
+use leeward_core::model::git_address::GitAddress;
+use leeward_core::redact::Redactor;
 use tempfile::TempDir;
 
 use super::error::git_error;
@@ -14,9 +17,6 @@ use super::open::Repository;
 use super::program::GitProgram;
 use super::remote::credentials;
 use super::tree::Tree;
-use leeward_core::failure::{external, refused};
-use leeward_core::model::git_address::GitAddress;
-use leeward_core::redact::Redactor;
 use crate::system::process::{ExitReason, ProcessOutput};
 
 /// The limit for the compressed objects of a commit.

@@ -7,14 +7,14 @@ use std::sync::Arc;
 
 use anyhow::Context as _;
 use git2::{ErrorClass, ErrorCode, ObjectType, Oid};
+use leeward_core::failure::{Failure, refused};
+use leeward_core::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
 
 use super::branch_name::is_proposal_branch;
 use super::commit_info::{Commit, CommitInfo};
 use super::error::git_error;
 use super::hints;
 use super::open::Repository;
-use leeward_core::failure::{Failure, refused};
-use leeward_core::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
 
 /// The commit that a change starts from, with its name.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -3,14 +3,14 @@
 
 use anyhow::Context as _;
 use git2::{Oid, Signature};
+use leeward_core::failure::{external, refused};
+use leeward_core::redact::FORGE_TOKENS;
+use leeward_core::suggestion::{Flag, Hint};
 
 use super::config::GitConfig;
 use super::error::git_error;
 use super::open::Repository;
 use super::program::{GitProgram, LOCAL_TIMEOUT};
-use leeward_core::failure::{external, refused};
-use leeward_core::redact::FORGE_TOKENS;
-use leeward_core::suggestion::{Flag, Hint};
 
 /// Whether the commit is signed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

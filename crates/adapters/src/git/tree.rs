@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use anyhow::Context as _;
 use git2::Oid;
+use leeward_kustomize::files::{Entry, Files, ReadError};
 
 use super::blob_cache::BlobCache;
 use super::commit_info::Commit;
@@ -15,7 +16,6 @@ use super::error::git_error;
 use super::folder::{Folder, FolderCache};
 use super::open::Repository;
 use super::tree_item::{FOLDER, LINK, SUBMODULE, TreeItem};
-use leeward_kustomize::files::{Entry, Files, ReadError};
 
 /// No operating system creates a longer link target.
 const MAX_LINK_BYTES: usize = 4096;

@@ -7,6 +7,9 @@
 //! Each changed file is merged onto the new base in memory. A conflict is refused and left for the
 //! user to resolve.
 
+use leeward_core::failure::{Failure, refused};
+use leeward_core::suggestion::SuggestedCommand;
+
 use super::commit_info::Commit;
 use super::diff::{TreePath, diff_trees, path_text, paths_overlap};
 use super::history::BranchHistory;
@@ -14,8 +17,6 @@ use super::open::Repository;
 use super::three_way::FileMerge;
 use super::tree::Tree;
 use super::write::{TreeChanges, can_hold_file};
-use leeward_core::failure::{Failure, refused};
-use leeward_core::suggestion::SuggestedCommand;
 
 /// The other side of a conflict with a user's change.
 #[derive(Debug, Clone, Copy)]

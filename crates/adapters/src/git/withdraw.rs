@@ -6,6 +6,8 @@ use std::thread::sleep;
 
 use anyhow::Context as _;
 use git2::{BranchType, Oid};
+use leeward_core::failure::{Failure, external, refused};
+use leeward_core::suggestion::{Hint, SuggestedCommand};
 
 use super::branch_name::incident_from_branch;
 use super::commit_info::Commit;
@@ -16,8 +18,6 @@ use super::publish::{PUSH_ATTEMPTS, push_attempts};
 use super::push::{Attempt, PushOutcome, join_messages};
 use super::remote::Remote;
 use super::trailers::is_unmodified_leeward_commit;
-use leeward_core::failure::{Failure, external, refused};
-use leeward_core::suggestion::{Hint, SuggestedCommand};
 
 /// The result of deleting a proposal branch.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

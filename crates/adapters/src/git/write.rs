@@ -7,14 +7,14 @@ use std::collections::BTreeMap;
 
 use anyhow::Context as _;
 use git2::Oid;
+use leeward_core::failure::refused;
+use leeward_core::model::path::RepoPath;
 
 use super::diff::TreePath;
 use super::error::git_error;
 use super::open::Repository;
 use super::tree::Tree;
 use super::tree_item::{FOLDER, LINK, NEW_FILE_MODE, SUBMODULE, TreeItem};
-use leeward_core::failure::refused;
-use leeward_core::model::path::RepoPath;
 
 /// The new entry for each changed path, or `None` to delete it.
 pub(super) type TreeChanges = BTreeMap<TreePath, Option<TreeItem>>;

@@ -12,17 +12,17 @@ use anyhow::Context as _;
 use kube::client::ClientBuilder;
 use kube::config::KubeConfigOptions;
 use kube::{Client, Config};
+use leeward_core::failure::{external, refused};
+use leeward_core::model::port_forward::SiteAccess;
+use leeward_core::model::probe::ValidityPeriod;
+use leeward_core::suggestion::{Arguments, Flag, Hint, placeholder};
 use secrecy::ExposeSecret as _;
 use tokio::runtime::Runtime;
 
 use super::kubeconfig::{self, LoadedKubeconfig, SelectedContext};
 use super::transport::{Transport, double_timeout_hint};
 use super::{config_error, token};
-use leeward_core::failure::{external, refused};
-use leeward_core::model::port_forward::SiteAccess;
-use leeward_core::model::probe::ValidityPeriod;
 use crate::net::http_client::proxy;
-use leeward_core::suggestion::{Arguments, Flag, Hint, placeholder};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// Set in every pod.
@@ -101,6 +101,7 @@ impl KubeOptions {
 
     /// Returns these options with the name of the current context, unless they name a context. A
     /// printed command may run later, when another context is current.
+    #[must_use]
     pub fn with_named_context(&self) -> Self {
         Self {
             context: self.context.clone().or_else(|| self.current_context()),

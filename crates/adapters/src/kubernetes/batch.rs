@@ -6,15 +6,15 @@
 
 use std::collections::BTreeMap;
 
+use leeward_core::model::object::ObjectId;
+use leeward_core::model::percent::encode_segment;
+use leeward_core::redact::Redactor;
 use serde_json::Value;
 
 use super::ReadDetail;
 use super::listing::{self, ListPage, PAGE_SIZE};
 use super::read::ObjectToRead;
 use super::transport::{ApiRequest, Transport, run_concurrently};
-use leeward_core::model::object::ObjectId;
-use leeward_core::model::percent::encode_segment;
-use leeward_core::redact::Redactor;
 
 /// A namespace is listed if at least this many objects of one kind are wanted from it.
 const MIN_NAMESPACE_BATCH: usize = 16;

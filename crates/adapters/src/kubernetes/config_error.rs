@@ -10,7 +10,6 @@ use std::path::Path;
 use kube::Error;
 use kube::client::AuthError;
 use kube::config::{KubeconfigError, LoadDataError};
-
 use leeward_core::failure::{Failure, external, refused};
 use leeward_core::suggestion::{Flag, SuggestedCommand, placeholder};
 

@@ -7,14 +7,14 @@
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
+use leeward_core::model::live::{ErrorReason, RequestError, ResourceScope};
+use leeward_core::model::object::ObjectId;
+use leeward_core::model::percent::encode_segment;
 use serde_json::Value;
 
 use super::known_kinds;
 use super::response::ApiResponse;
 use super::transport::{Transport, run_concurrently};
-use leeward_core::model::live::{ErrorReason, RequestError, ResourceScope};
-use leeward_core::model::object::ObjectId;
-use leeward_core::model::percent::encode_segment;
 
 /// A document that lists the API versions of a server.
 struct VersionIndex {
@@ -37,7 +37,7 @@ const GROUP_INDEX: VersionIndex = VersionIndex {
 };
 
 /// OpenAPI v3 documents by API version.
-pub type OpenApiDocuments = BTreeMap<String, Result<Value, RequestError>>;
+pub(crate) type OpenApiDocuments = BTreeMap<String, Result<Value, RequestError>>;
 
 #[derive(Debug, Clone)]
 pub(super) struct ServedResource {

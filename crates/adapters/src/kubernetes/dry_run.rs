@@ -6,6 +6,11 @@
 
 use std::collections::BTreeMap;
 
+use leeward_core::model::live::{Absence, ErrorReason, RequestError};
+use leeward_core::model::object::ObjectId;
+use leeward_core::model::percent::encode_segment;
+use leeward_core::model::shell::kubectl_command;
+use leeward_core::redact::Redactor;
 use serde_json::Value;
 
 use super::ReadDetail;
@@ -14,11 +19,6 @@ use super::locate::{self, ObjectAddress};
 use super::read::classify_not_found;
 use super::response::{ApiResponse, not_an_api_server};
 use super::transport::{ApiRequest, Transport, run_concurrently};
-use leeward_core::model::live::{Absence, ErrorReason, RequestError};
-use leeward_core::model::object::ObjectId;
-use leeward_core::model::percent::encode_segment;
-use leeward_core::model::shell::kubectl_command;
-use leeward_core::redact::Redactor;
 
 /// An object to apply in a dry run.
 #[derive(Debug, Clone, PartialEq)]

@@ -6,11 +6,11 @@
 use std::sync::LazyLock;
 
 use kube::core::Status;
+use leeward_core::model::live::{ErrorReason, RequestError};
+use leeward_core::suggestion::{Flag, Subcommand, SuggestedCommand, placeholder};
 use regex::Regex;
 
 use super::request_label::RequestLabel;
-use leeward_core::model::live::{ErrorReason, RequestError};
-use leeward_core::suggestion::{Flag, Subcommand, SuggestedCommand, placeholder};
 
 /// The message of RBAC and most other authorizers. Captures the user, verb, resource, API group and
 /// namespace.

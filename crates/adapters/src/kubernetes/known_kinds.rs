@@ -5,10 +5,10 @@
 //! installed CRD is namespaced.
 
 use kube::core::{ApiResource, GroupVersionKind};
-
-use super::discovery::ServedResource;
 use leeward_core::model::live::ResourceScope;
 use leeward_core::model::object::ObjectId;
+
+use super::discovery::ServedResource;
 
 /// Pairs of an API version and its kinds, separated by spaces.
 const NAMESPACED: [(&str, &str); 15] = [

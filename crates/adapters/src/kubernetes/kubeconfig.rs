@@ -6,12 +6,12 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
 use kube::config::{AuthInfo, Kubeconfig, KubeconfigError};
-
-use super::config_error;
 use leeward_core::failure::{Failure, refused};
 use leeward_core::model::name::closest_name;
 use leeward_core::redact::FORGE_TOKENS;
 use leeward_core::suggestion::{Flag, Hint, placeholder};
+
+use super::config_error;
 
 pub(super) struct LoadedKubeconfig {
     pub(super) content: Kubeconfig,

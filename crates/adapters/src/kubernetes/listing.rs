@@ -7,6 +7,9 @@
 //! mean that the server does not have the kind.
 
 use futures_util::{StreamExt as _, stream};
+use leeward_core::model::live::{ErrorReason, RequestError, ResourceScope};
+use leeward_core::model::object::{ObjectId, api_version};
+use leeward_core::model::percent::encode_segment;
 use serde_json::Value;
 
 use super::api_server::ApiServer;
@@ -15,9 +18,6 @@ use super::locate;
 use super::request_label::RequestLabel;
 use super::response::{self, ApiResponse, not_an_api_server};
 use super::transport::{ApiRequest, ConnectionLimiter, MAX_IN_FLIGHT, Transport};
-use leeward_core::model::live::{ErrorReason, RequestError, ResourceScope};
-use leeward_core::model::object::{ObjectId, api_version};
-use leeward_core::model::percent::encode_segment;
 
 pub(super) const PAGE_SIZE: usize = 500;
 /// How often a list is started if its continue token keeps expiring.

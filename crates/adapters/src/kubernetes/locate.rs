@@ -1,15 +1,15 @@
 //! Maps an object id to its URL path, and checks that a response really is the requested object.
 
+use leeward_core::model::live::{ErrorReason, RequestError, ResourceScope};
+use leeward_core::model::object::ObjectId;
+use leeward_core::model::percent::encode_segment;
+use leeward_core::redact::Redactor;
 use serde_json::{Map, Value, json};
 
 use super::ReadDetail;
 use super::api_server::ApiServer;
 use super::discovery::ServedResource;
 use super::request_label::RequestLabel;
-use leeward_core::model::live::{ErrorReason, RequestError, ResourceScope};
-use leeward_core::model::object::ObjectId;
-use leeward_core::model::percent::encode_segment;
-use leeward_core::redact::Redactor;
 
 /// The JSON pointer to the annotation in which `kubectl apply` and Argo CD keep what they last
 /// applied. For a Secret, it contains the values.

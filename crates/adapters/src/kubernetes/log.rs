@@ -7,12 +7,12 @@ use std::cell::RefCell;
 use std::collections::VecDeque;
 
 use futures_util::{StreamExt as _, stream};
+use leeward_core::model::live::{ErrorReason, RequestError};
+use leeward_core::model::percent::encode_segment;
 
 use super::request_label::RequestLabel;
 use super::response::{self, ApiResponse, RawResponse, not_an_api_server};
 use super::transport::{ApiRequest, ConnectionLimiter, MAX_IN_FLIGHT, Transport};
-use leeward_core::model::live::{ErrorReason, RequestError};
-use leeward_core::model::percent::encode_segment;
 
 const LOG_MEDIA_TYPE: &str = "text/plain";
 /// Errors are JSON, and the API server rejects a request that accepts only `text/plain`.

@@ -34,23 +34,23 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures_util::future::join;
-use serde_json::Value;
-use tokio::runtime::Runtime;
-
 use leeward_core::failure::external;
 use leeward_core::model::live::{ReadResult, RequestError, ResourceScope};
 use leeward_core::model::object::ObjectId;
 use leeward_core::model::port_forward::SiteAccess;
 use leeward_core::redact::trace_sources;
-pub use access::KubeOptions;
-pub use access::is_in_pod;
+use serde_json::Value;
+use tokio::runtime::Runtime;
+
+pub use access::{KubeOptions, is_in_pod};
 use api_server::ApiServer;
 use discovery::DiscoveryCache;
-pub use discovery::OpenApiDocuments;
+pub(crate) use discovery::OpenApiDocuments;
 pub use dry_run::DryRunRequest;
 pub use listing::{ListRequest, ListResult};
 pub use log::{ContainerInstance, LogRequest};
-pub use port_forward::{ForwardError, PortForward, PortForwards};
+pub use port_forward::PortForwards;
+pub(crate) use port_forward::{ForwardError, PortForward};
 pub use read_request::{ReadDetail, ReadRequest};
 pub use watch::WatchedObject;
 pub use write::CreateOutcome;

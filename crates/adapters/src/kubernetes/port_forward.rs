@@ -18,6 +18,10 @@ use std::time::{Duration, Instant};
 use futures_util::future::{Either, select};
 use futures_util::{StreamExt as _, stream};
 use kube::api::Portforwarder;
+use leeward_core::model::live::{ErrorReason, RequestError};
+use leeward_core::model::percent::encode_segment;
+use leeward_core::model::port_forward::{Backend, BackendError, ServicePort, SiteAccess};
+use leeward_core::redact::{Resolved, secret_filter};
 use serde_json::Value;
 use tempfile::TempDir;
 use tokio::io::copy_bidirectional_with_sizes;
@@ -30,10 +34,6 @@ use super::response::ApiResponse;
 use super::transport::{ApiRequest, Transport};
 use super::{KubeOptions, access, is_in_pod};
 use crate::errors::to_external_failure;
-use leeward_core::model::live::{ErrorReason, RequestError};
-use leeward_core::model::percent::encode_segment;
-use leeward_core::model::port_forward::{Backend, BackendError, ServicePort, SiteAccess};
-use leeward_core::redact::{Resolved, secret_filter};
 use crate::threads::memo::Memo;
 
 const BUFFER_BYTES: usize = 64 * 1024;
@@ -51,7 +51,7 @@ pub struct PortForwards {
 
 /// The reason why no port is forwarded.
 #[derive(Debug, Clone)]
-pub enum ForwardError {
+pub(crate) enum ForwardError {
     /// The site has no such Service.
     Absent(String),
     /// The Service has no ready pod or lacks the port, so the pods of the site cannot connect to it
@@ -62,7 +62,7 @@ pub enum ForwardError {
 }
 
 /// A socket whose connections lead to a Service. It closes when it is dropped.
-pub struct PortForward {
+pub(crate) struct PortForward {
     /// The Service and its context, for messages.
     description: String,
     socket: PathBuf,
@@ -88,16 +88,16 @@ struct Attempt {
 }
 
 impl PortForwards {
-    pub fn is_lookup_slow(&self, server: &str) -> bool {
+    pub(crate) fn is_lookup_slow(&self, server: &str) -> bool {
         lock(&self.slow_lookups).contains(server)
     }
 
-    pub fn record_slow_lookup(&self, server: String) {
+    pub(crate) fn record_slow_lookup(&self, server: String) {
         lock(&self.slow_lookups).insert(server);
     }
 
     /// Tests that a port can be forwarded, and then accepts connections on a thread of its own.
-    pub fn open(
+    pub(crate) fn open(
         &self,
         access: &SiteAccess,
         service: &ServicePort,
@@ -123,16 +123,16 @@ impl PortForwards {
 }
 
 impl PortForward {
-    pub fn description(&self) -> &str {
+    pub(crate) fn description(&self) -> &str {
         &self.description
     }
 
-    pub fn socket(&self) -> &Path {
+    pub(crate) fn socket(&self) -> &Path {
         &self.socket
     }
 
     /// Returns why the last connection has failed. The client of the socket only sees it close.
-    pub fn last_error(&self) -> Option<ForwardError> {
+    pub(crate) fn last_error(&self) -> Option<ForwardError> {
         lock(&self.last_error).clone()
     }
 }

@@ -11,16 +11,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::future::join;
 use kube::core::response::StatusDetails;
+use leeward_core::model::live::{Absence, ErrorReason, ReadResult, RequestError};
+use leeward_core::model::object::ObjectId;
+use leeward_core::model::percent::encode_segment;
+use leeward_core::redact::Redactor;
 
 use super::api_server::ApiServer;
 use super::locate::{self, ObjectAddress};
 use super::response::{ApiResponse, not_an_api_server};
 use super::transport::{ApiRequest, ConnectionLimiter, Transport, run_concurrently};
 use super::{ReadDetail, ReadRequest, batch};
-use leeward_core::model::live::{Absence, ErrorReason, ReadResult, RequestError};
-use leeward_core::model::object::ObjectId;
-use leeward_core::model::percent::encode_segment;
-use leeward_core::redact::Redactor;
 
 const ACCEPT_METADATA: &str = "application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1";
 

@@ -7,12 +7,12 @@ use std::time::Duration;
 
 use kube::core::Status;
 use kube::core::response::{StatusCause, StatusDetails};
+use leeward_core::model::live::{ErrorReason, RequestError};
+use leeward_core::redact::secret_filter;
 use serde_json::Value;
 
 use super::forbidden;
 use super::request_label::RequestLabel;
-use leeward_core::model::live::{ErrorReason, RequestError};
-use leeward_core::redact::secret_filter;
 
 #[derive(Debug, Clone)]
 pub(super) struct RawResponse {

@@ -2,9 +2,9 @@
 //! output is secret.
 
 use kube::Error;
+use leeward_core::model::live::{ErrorReason, RequestError};
 
 use super::config_error;
-use leeward_core::model::live::{ErrorReason, RequestError};
 use crate::net::http_client::{self, ConnectionError};
 
 #[derive(Debug)]

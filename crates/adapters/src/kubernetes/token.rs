@@ -3,9 +3,8 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use jiff::Timestamp;
-use serde_json::Value;
-
 use leeward_core::model::probe::ValidityPeriod;
+use serde_json::Value;
 
 /// Returns `None` if the token does not expire, belongs to a pod, or is not that of a service
 /// account. The signature is not verified: that is left to the API server.

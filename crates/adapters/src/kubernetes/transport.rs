@@ -4,6 +4,7 @@
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
+use backon::{BackoffBuilder as _, ExponentialBuilder};
 use futures_util::{StreamExt as _, stream};
 use http::Request;
 use http_body_util::{BodyExt as _, LengthLimitError, Limited};
@@ -11,6 +12,10 @@ use k8s_openapi::api::core::v1::Pod;
 use kube::api::Portforwarder;
 use kube::client::Body;
 use kube::{Api, Client};
+use leeward_core::model::live::{ErrorReason, RequestError};
+use leeward_core::model::port_forward::Backend;
+use leeward_core::redact::redact_quoted;
+use leeward_core::suggestion::{Flag, Hint};
 use serde_json::Value;
 use tokio::sync::Semaphore;
 use tokio::time::{sleep, timeout, timeout_at};
@@ -19,16 +24,13 @@ use super::access::KubeOptions;
 use super::request_label::RequestLabel;
 use super::response::{self, ApiResponse, RawResponse};
 use super::send_error::{self, SendError};
-use leeward_core::model::live::{ErrorReason, RequestError};
-use leeward_core::model::port_forward::Backend;
-use backon::{BackoffBuilder as _, ExponentialBuilder};
-use leeward_core::redact::redact_quoted;
-use leeward_core::suggestion::{Flag, Hint};
 
 pub(super) const MAX_IN_FLIGHT: usize = 32;
 /// Throttling, and a gateway or server that is unavailable for the moment.
 const RETRIED_STATUSES: [u16; 4] = [429, 502, 503, 504];
-const BACKOFF: ExponentialBuilder = ExponentialBuilder::new().with_min_delay(Duration::from_millis(100)).with_max_times(4);
+const BACKOFF: ExponentialBuilder = ExponentialBuilder::new()
+    .with_min_delay(Duration::from_millis(100))
+    .with_max_times(4);
 const MAX_RESPONSE_BYTES: usize = 64 * 1024 * 1024;
 /// Caps the configured time limit, so that adding it to an `Instant` cannot overflow.
 const MAX_TIME_LIMIT: Duration = Duration::from_hours(24);
@@ -377,7 +379,10 @@ fn too_large_error() -> SendError {
 }
 
 /// Returns the delay before the next attempt, or `None` if the outcome is final.
-fn retry_delay(outcome: &Result<RawResponse, SendError>, backoff: Option<Duration>) -> Option<Duration> {
+fn retry_delay(
+    outcome: &Result<RawResponse, SendError>,
+    backoff: Option<Duration>,
+) -> Option<Duration> {
     let backoff = backoff?;
     match outcome {
         Ok(response) if RETRIED_STATUSES.contains(&response.code) => {

@@ -9,23 +9,23 @@ use std::time::Duration;
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
 use http_body_util::BodyExt as _;
+use leeward_core::model::object::ObjectId;
+use leeward_core::model::percent::encode_segment;
 use serde_json::Value;
 use tokio::time::timeout;
 
 use super::api_server::ApiServer;
 use super::locate;
 use super::transport::{ApiRequest, Transport};
-use leeward_core::model::object::ObjectId;
-use leeward_core::model::percent::encode_segment;
 
 const MAX_EVENT_BYTES: usize = 8 * 1024 * 1024;
 
 /// An object to watch.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct WatchedObject {
-    pub id: ObjectId,
+    pub(crate) id: ObjectId,
     /// The `metadata.resourceVersion` that the caller has already seen.
-    pub resource_version: String,
+    pub(crate) resource_version: String,
 }
 
 impl WatchedObject {

@@ -3,6 +3,9 @@
 //! Existing objects are never replaced. Writes are never retried, because a failed request may have
 //! been applied.
 
+use leeward_core::model::live::{Absence, ErrorReason, RequestError};
+use leeward_core::model::object::ObjectId;
+use leeward_core::redact::Redactor;
 use serde_json::{Value, json};
 
 use super::ReadDetail;
@@ -12,9 +15,6 @@ use super::locate::{self, ObjectAddress};
 use super::read::classify_not_found;
 use super::response::{self, ApiResponse, not_an_api_server};
 use super::transport::ApiRequest;
-use leeward_core::model::live::{Absence, ErrorReason, RequestError};
-use leeward_core::model::object::ObjectId;
-use leeward_core::redact::Redactor;
 
 const FIELD_MANAGER: &str = "leeward";
 

@@ -3,11 +3,10 @@
 
 use std::time::Duration;
 
+use leeward_core::failure::{Failure, external};
 use reqwest::{Url, redirect};
 
-use leeward_core::failure::{Failure, external};
-use crate::net::http_client;
-use crate::net::small_request;
+use crate::net::{http_client, small_request};
 
 const MAX_REDIRECTS: usize = 5;
 

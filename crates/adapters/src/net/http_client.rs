@@ -3,7 +3,7 @@
 //! The explanations never quote a library's error, because it can contain a proxy URL with a
 //! password.
 
-pub mod proxy;
+pub(crate) mod proxy;
 
 use std::error::Error;
 use std::io::{self, ErrorKind};
@@ -23,7 +23,7 @@ const CERTIFICATE_PROBLEMS: [(&str, &str); 5] = [
 
 /// The reason why a request got no response.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum ConnectionError {
+pub(crate) enum ConnectionError {
     /// The server's certificate is not trusted.
     Certificate,
     /// The proxy could not connect to the server.
@@ -44,7 +44,7 @@ pub enum ConnectionError {
 ///
 /// `server` is a URL or a host name. `unknown_ca_clause` completes the sentence "the certificate is
 /// signed by a CA that ...".
-pub fn classify_connection_error(
+pub(crate) fn classify_connection_error(
     error: &(dyn Error + 'static),
     server: &str,
     unknown_ca_clause: &str,
@@ -148,13 +148,13 @@ fn describe_certificate_problem(message: &str, unknown_ca_clause: &str) -> Strin
 }
 
 /// Returns whether the host of a URL is this machine.
-pub fn is_loopback(host: &str) -> bool {
+pub(crate) fn is_loopback(host: &str) -> bool {
     let address = host.trim_matches(['[', ']']).parse::<std::net::IpAddr>();
     host == "localhost" || address.is_ok_and(|address| address.to_canonical().is_loopback())
 }
 
 /// Returns whether the TLS client has rejected a certificate.
-pub fn is_certificate_error(error: &(dyn Error + 'static)) -> bool {
+pub(crate) fn is_certificate_error(error: &(dyn Error + 'static)) -> bool {
     causes(error).any(|cause| {
         matches!(
             cause.downcast_ref(),
@@ -164,7 +164,7 @@ pub fn is_certificate_error(error: &(dyn Error + 'static)) -> bool {
 }
 
 /// Returns an error and its causes, the outermost first.
-pub fn causes<'a>(
+pub(crate) fn causes<'a>(
     error: &'a (dyn Error + 'static),
 ) -> impl Iterator<Item = &'a (dyn Error + 'static)> {
     std::iter::successors(Some(error), |&cause| next_cause(cause))
@@ -181,13 +181,13 @@ fn next_cause<'a>(error: &'a (dyn Error + 'static)) -> Option<&'a (dyn Error + '
     }
 }
 
-pub fn interrupted_message(server: &str) -> String {
+pub(crate) fn interrupted_message(server: &str) -> String {
     format!("the connection to `{server}` broke before the answer was complete")
 }
 
 /// Returns a builder for a client that neither retries nor follows redirects, which could leak keys
 /// and tokens.
-pub fn builder() -> ClientBuilder {
+pub(crate) fn builder() -> ClientBuilder {
     if CryptoProvider::get_default().is_none() {
         // This fails only if another thread has just installed the same provider.
         drop(aws_lc_rs::default_provider().install_default());

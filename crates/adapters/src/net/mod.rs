@@ -4,6 +4,6 @@
 //! - `small_request` sends one request, for `download` and `pushgateway`.
 
 pub mod download;
-pub mod http_client;
+pub(crate) mod http_client;
 pub mod pushgateway;
-pub mod small_request;
+pub(crate) mod small_request;

@@ -2,18 +2,20 @@
 
 use std::time::Duration;
 
+use backon::{BackoffBuilder as _, ExponentialBuilder};
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use leeward_core::failure::{Failure, external, usage};
 use reqwest::header::CONTENT_TYPE;
 use reqwest::{Method, Url};
 
-use leeward_core::failure::{Failure, external, usage};
-use backon::{BackoffBuilder as _, ExponentialBuilder};
 use crate::net::small_request;
 
 const MAX_URL_BYTES: usize = 4096;
 const TIMEOUT: Duration = Duration::from_secs(5);
-const BACKOFF: ExponentialBuilder = ExponentialBuilder::new().with_min_delay(Duration::from_millis(500)).with_max_times(2);
+const BACKOFF: ExponentialBuilder = ExponentialBuilder::new()
+    .with_min_delay(Duration::from_millis(500))
+    .with_max_times(2);
 
 /// The metrics of one run, in the text format.
 pub enum Metrics {

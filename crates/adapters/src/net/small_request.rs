@@ -3,9 +3,9 @@
 
 use std::time::Duration;
 
+use leeward_core::failure::{Failure, external};
 use reqwest::{Client, ClientBuilder, RequestBuilder, Url};
 
-use leeward_core::failure::{Failure, external};
 use crate::net::http_client;
 
 const MAX_BYTES: usize = 1 << 20;
@@ -13,7 +13,7 @@ const MAX_BYTES: usize = 1 << 20;
 type Response = http::Response<Vec<u8>>;
 
 /// Returns the settings for a request to `url` that follows no redirect.
-pub fn client(url: &Url, timeout: Duration) -> Result<ClientBuilder, Failure> {
+pub(crate) fn client(url: &Url, timeout: Duration) -> Result<ClientBuilder, Failure> {
     let server = url
         .origin()
         .ascii_serialization()
@@ -31,14 +31,14 @@ pub fn client(url: &Url, timeout: Duration) -> Result<ClientBuilder, Failure> {
     }
 }
 
-pub fn build(client: ClientBuilder) -> Result<Client, Failure> {
+pub(crate) fn build(client: ClientBuilder) -> Result<Client, Failure> {
     client
         .build()
         .map_err(|_| external("this machine has no CA certificates"))
 }
 
 /// Returns the response, whatever its status.
-pub async fn send(request: RequestBuilder) -> Result<Response, Failure> {
+pub(crate) async fn send(request: RequestBuilder) -> Result<Response, Failure> {
     receive(request, MAX_BYTES).await
 }
 
@@ -72,12 +72,12 @@ async fn receive(request: RequestBuilder, max_bytes: usize) -> Result<Response, 
 }
 
 /// Like [`send`], for a caller without a runtime.
-pub fn send_blocking(request: RequestBuilder) -> Result<Response, Failure> {
+pub(crate) fn send_blocking(request: RequestBuilder) -> Result<Response, Failure> {
     send_with_limit(request, MAX_BYTES)
 }
 
 /// Like [`send_blocking`], for a response of up to `max_bytes`.
-pub fn send_with_limit(
+pub(crate) fn send_with_limit(
     request: RequestBuilder,
     max_bytes: usize,
 ) -> Result<Response, Failure> {

@@ -5,6 +5,11 @@ use std::sync::atomic::AtomicU64;
 use std::time::{Duration, Instant};
 
 use jiff::Timestamp;
+use leeward_core::failure::Failure;
+use leeward_core::integrity::ExpirationRule;
+use leeward_core::model::live::{ErrorReason, RequestError};
+use leeward_core::redact::Resolved;
+use leeward_core::suggestion::{Flag, Hint, placeholder};
 use tokio::runtime::Runtime;
 
 use super::client::Client;
@@ -13,12 +18,7 @@ use super::route::Route;
 use super::runtime::new_runtime;
 use super::send::send;
 use super::{S3Credentials, S3Location, StalledServers, TlsTrust};
-use leeward_core::failure::Failure;
-use leeward_core::integrity::ExpirationRule;
 use crate::kubernetes::PortForwards;
-use leeward_core::model::live::{ErrorReason, RequestError};
-use leeward_core::redact::Resolved;
-use leeward_core::suggestion::{Flag, Hint, placeholder};
 
 /// A bucket with the credentials to read it. The location's prefix is ignored: all keys are
 /// complete.
@@ -59,7 +59,7 @@ impl Bucket {
     /// # Errors
     /// Fails if the location or the credentials are invalid, if the CA bundle is missing, or if there
     /// is no route to the storage.
-    pub fn open_via(
+    pub fn open(
         forwards: &PortForwards,
         location: &S3Location,
         credentials: &S3Credentials,
@@ -100,6 +100,7 @@ impl Bucket {
 
     /// Makes the signer renew the cloud credentials with which the bucket was opened. They can
     /// expire before a long check of the backups ends.
+    #[must_use]
     pub fn renewing_cloud_credentials(mut self) -> Self {
         self.signer.renews_cloud_credentials = true;
         self

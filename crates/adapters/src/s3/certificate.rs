@@ -8,6 +8,8 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use jiff::Timestamp;
+use leeward_core::model::location::Endpoint;
+use leeward_core::model::probe::ValidityPeriod;
 use reqwest::{Method, Url};
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject as _;
@@ -22,8 +24,6 @@ use super::proxy::Proxy;
 use super::route::Route;
 use super::send::{time_left, without_query};
 use super::tls::{CertificateRecorder, with_verifier};
-use leeward_core::model::location::Endpoint;
-use leeward_core::model::probe::ValidityPeriod;
 
 const MAX_NAME_CHARS: usize = 100;
 

@@ -1,11 +1,12 @@
 //! The HTTP client for one storage. Probes, listings, downloads and MinIO's admin API all use it, so
 //! they agree on the route and on the trusted certificates.
 
+use leeward_core::failure::{Failure, external};
+use leeward_core::model::live::{ErrorReason, RequestError};
+
 use super::proxy::Proxy;
 use super::route::Route;
 use super::{S3Location, TlsTrust, tls};
-use leeward_core::failure::{Failure, external};
-use leeward_core::model::live::{ErrorReason, RequestError};
 
 /// Like the backup pods, the client follows no redirects.
 pub(super) struct Client {

@@ -7,14 +7,14 @@ use std::time::{Duration, Instant};
 
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
+use leeward_core::model::location::Endpoint;
+use leeward_core::model::service::is_service;
 use tokio::net::TcpStream;
 use tokio::time::{sleep, timeout};
 
 use super::probe_recorder::ProbeRecorder;
 use super::resolver::ServiceResolver;
 use super::send::time_left;
-use leeward_core::model::location::Endpoint;
-use leeward_core::model::service::is_service;
 
 const MAX_ADDRESSES: usize = 8;
 /// A refused connection is retried, because a restarting server refuses connections for a moment.

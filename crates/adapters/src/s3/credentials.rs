@@ -1,12 +1,12 @@
 //! S3 credentials from the environment, a file, or a Kubernetes Secret. Errors never contain their
 //! values.
 
+use leeward_core::failure::Failure;
 use secrecy::{ExposeSecret as _, SecretString};
 use serde_json::Value;
 
 use super::credentials_file;
 use super::key_text::{decode_base64, is_header_safe, is_valid_secret_key};
-use leeward_core::failure::Failure;
 
 // The environment variables. The entries of the operator's Secrets have the same names.
 const ACCESS_KEY_VARIABLE: &str = "AWS_ACCESS_KEY_ID";

@@ -59,10 +59,10 @@ pub(super) fn first_bucket_url(location: &S3Location) -> Option<Url> {
 
 #[cfg(test)]
 mod tests {
+    use leeward_core::model::backup::Storage;
     use serde_json::json;
 
     use super::*;
-    use leeward_core::model::backup::Storage;
 
     #[test]
     fn the_settings_and_the_name_decide_where_the_bucket_goes() {

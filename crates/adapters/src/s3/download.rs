@@ -6,13 +6,13 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
 
 use futures_util::future::join_all;
+use leeward_core::model::live::{ErrorReason, RequestError};
+use leeward_core::model::quantity::format_size;
 use reqwest::header::{HeaderValue, RANGE};
 
 use super::bucket::{Bucket, Connection};
 use super::client::Client;
 use super::request::S3Request;
-use leeward_core::model::live::{ErrorReason, RequestError};
-use leeward_core::model::quantity::format_size;
 
 const MAX_THREADS: usize = 4;
 const REQUESTS_PER_THREAD: usize = 8;
@@ -61,22 +61,9 @@ impl Bucket {
         ))
     }
 
-    /// Returns the last `length` bytes of an object, or all of a shorter one.
-    pub fn read_tail(&self, key: &str, length: usize) -> Result<Vec<u8>, RequestError> {
-        let request = || self.tail_request(key, length);
-        let download = self.fetch(&self.connection.client, key, request, || {
-            Buffer::new(key, length)
-        });
-        self.connection.block_on(download)
-    }
-
-    /// Like [`Self::read_tail`], for many objects in parallel. A result with more than `length` bytes
+    /// Returns the last `length` bytes of each object, or all of a shorter one. A longer result
     /// is the start of the object instead, from a server that ignores ranges.
-    pub fn read_tails(
-        &self,
-        keys: &[&str],
-        length: usize,
-    ) -> Vec<Result<Vec<u8>, RequestError>> {
+    pub fn read_tails(&self, keys: &[&str], length: usize) -> Vec<Result<Vec<u8>, RequestError>> {
         self.request_all(
             keys,
             |key| self.tail_request(key, length),

@@ -5,12 +5,12 @@ use std::error::Error as _;
 use std::time::Duration;
 
 use jiff::Timestamp;
+use leeward_core::model::probe_result::{RequestOutcome, RequestResult};
+use leeward_core::redact::Redactor;
 
 use super::request_kind::RequestKind;
 use super::response::{MAX_MESSAGE_CHARS, S3Response};
 use super::{S3Location, TlsTrust};
-use leeward_core::model::probe_result::{RequestOutcome, RequestResult};
-use leeward_core::redact::Redactor;
 
 /// A request that was sent, and its result.
 #[derive(Debug, Clone)]

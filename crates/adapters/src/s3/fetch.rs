@@ -6,6 +6,9 @@
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
+use backon::{BackoffBuilder as _, ExponentialBuilder};
+use leeward_core::model::live::{ErrorReason, RequestError};
+use leeward_core::redact::{Resolved, redact_quoted};
 use percent_encoding::percent_decode_str;
 use reqwest::Response;
 use reqwest::header::RETRY_AFTER;
@@ -19,10 +22,7 @@ use super::refusal::{ReadKind, refusal_error};
 use super::request::S3Request;
 use super::response::S3Response;
 use super::send::{MAX_BODY_BYTES, without_query};
-use leeward_core::model::live::{ErrorReason, RequestError};
-use backon::{BackoffBuilder as _, ExponentialBuilder};
 use crate::net::http_client::is_certificate_error;
-use leeward_core::redact::{Resolved, redact_quoted};
 
 const MAX_RETRIES: usize = 2;
 /// The further retries of a throttled request, for as long as other requests succeed.
@@ -31,7 +31,10 @@ const MAX_THROTTLED_RETRIES: usize = 20;
 const MIN_THROTTLED_RETRIES: usize = 2;
 /// A longer `Retry-After` is ignored. MinIO asks for a minute or more when it is down.
 const MAX_RETRY_AFTER: Duration = Duration::from_secs(10);
-const BACKOFF: ExponentialBuilder = ExponentialBuilder::new().with_min_delay(Duration::from_millis(100)).with_factor(10.0).without_max_times();
+const BACKOFF: ExponentialBuilder = ExponentialBuilder::new()
+    .with_min_delay(Duration::from_millis(100))
+    .with_factor(10.0)
+    .without_max_times();
 /// A failure that took longer may be the timeout of a load balancer in front of a dead server.
 const SLOW_FAILURE: Duration = Duration::from_secs(2);
 
@@ -272,7 +275,10 @@ impl FailureKind {
     /// Returns the time until the next attempt, after `retries` earlier ones.
     fn pause(&self, retries: usize) -> Duration {
         let delay = |backoff: ExponentialBuilder| {
-            backoff.build().nth(retries).expect("the backoff has no end")
+            backoff
+                .build()
+                .nth(retries)
+                .expect("the backoff has no end")
         };
         let Self::Throttled { retry_after } = self else {
             return delay(BACKOFF);
@@ -283,7 +289,6 @@ impl FailureKind {
         let jitter = delay(BACKOFF.with_jitter()).saturating_sub(delay(BACKOFF));
         retry_after.unwrap_or_else(|| delay(BACKOFF)) + jitter / 2
     }
-
 }
 
 fn parse_retry_after(response: &Response) -> Option<Duration> {

@@ -7,6 +7,8 @@ use std::time::Instant;
 
 use futures_util::future::{join, join_all};
 use jiff::Timestamp;
+use leeward_core::failure::Failure;
+use leeward_core::model::probe::ProbeFinding;
 use reqwest::Url;
 
 use super::certificate::{self, CertificateInfo};
@@ -21,8 +23,6 @@ use super::response::ServerKind;
 use super::route::Route;
 use super::send::send;
 use super::{S3Credentials, S3Location, StorageProbe, TlsTrust, multipart, write_probe};
-use leeward_core::failure::Failure;
-use leeward_core::model::probe::ProbeFinding;
 
 /// The clock difference up to which S3 accepts a signature.
 const MAX_CLOCK_SKEW_SECONDS: i64 = 15 * 60;

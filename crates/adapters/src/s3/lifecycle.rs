@@ -2,8 +2,11 @@
 
 use std::time::Instant;
 
+use encoding_rs::UTF_8;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
+use leeward_core::integrity::{Expiration, ExpirationRule, LifecycleAction};
+use leeward_core::model::live::{ErrorReason, RequestError};
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
@@ -12,9 +15,6 @@ use super::list_page::ARCHIVE_CLASSES;
 use super::refusal::{ReadKind, refusal_error};
 use super::send::send_and_read;
 use super::xml::has_element;
-use leeward_core::integrity::{Expiration, ExpirationRule, LifecycleAction};
-use leeward_core::model::live::{ErrorReason, RequestError};
-use encoding_rs::UTF_8;
 
 /// Enough for the 1,000 rules that a bucket may have.
 const MAX_CONFIGURATION_BYTES: usize = 4 << 20;

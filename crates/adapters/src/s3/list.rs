@@ -7,13 +7,14 @@ use std::collections::HashSet;
 use std::hash::{BuildHasher as _, Hash, RandomState};
 use std::ops::ControlFlow;
 
+use encoding_rs::UTF_8;
+use leeward_core::model::live::{ErrorReason, RequestError};
+use leeward_core::model::stored_object::StoredObject;
+
 use super::bucket::Bucket;
 use super::download::RangeBuffer;
 use super::list_page::{Cursor, FolderListing, ObjectPage, parse_page};
 use super::list_query::ListQuery;
-use leeward_core::model::live::{ErrorReason, RequestError};
-use leeward_core::model::stored_object::StoredObject;
-use encoding_rs::UTF_8;
 
 /// A page holds up to 1,000 objects.
 const MAX_PAGES: usize = 100_000;
@@ -48,14 +49,11 @@ impl Bucket {
 
     /// Lists one level of a folder, which is empty for the top of the bucket.
     ///
+    /// The listing holds only the objects that `keep` accepts.
+    ///
     /// # Errors
     /// As for [`Self::list`].
-    pub fn list_folder(&self, folder: &str) -> Result<FolderListing, RequestError> {
-        self.list_folder_matching(folder, |_| true)
-    }
-
-    /// Like [`Self::list_folder`], but holds only the objects that `keep` accepts.
-    pub fn list_folder_matching(
+    pub fn list_folder(
         &self,
         folder: &str,
         keep: impl FnMut(&StoredObject) -> bool,
@@ -80,11 +78,7 @@ impl Bucket {
     }
 
     /// Returns whether a folder has an object or a subfolder, apart from those of `backups`.
-    pub fn has_children(
-        &self,
-        folder: &str,
-        backups: &[&str],
-    ) -> Result<bool, RequestError> {
+    pub fn has_children(&self, folder: &str, backups: &[&str]) -> Result<bool, RequestError> {
         let prefix = folder_prefix(folder);
         let query = ListQuery {
             is_one_level: true,

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use leeward_core::model::stored_object::{Md5Digest, StoredObject};
 use quick_xml::events::Event;
 
 use super::xml::XmlReader;
-use leeward_core::model::stored_object::{Md5Digest, StoredObject};
 
 /// An object in one of these storage classes cannot be read until it is restored from the archive.
 pub(super) const ARCHIVE_CLASSES: [&str; 2] = ["GLACIER", "DEEP_ARCHIVE"];

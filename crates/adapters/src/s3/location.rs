@@ -7,10 +7,10 @@ use leeward_core::failure::{Failure, refused};
 use leeward_core::model::backup::Storage;
 use leeward_core::model::location::{Endpoint, EndpointError, mask_user_info, region_from_url};
 use leeward_core::model::percent::percent_decode;
+use leeward_core::model::raw_url::RawUrl;
 use leeward_core::model::target;
 use leeward_core::redact::{Resolved, redact_quoted};
 use leeward_core::suggestion::{Flag, Hint, placeholder};
-use leeward_core::model::raw_url::RawUrl;
 
 /// The region that the operator's backup scripts use if a storage sets none
 /// (docs/internals/operator.md 1).
@@ -87,8 +87,7 @@ impl S3Location {
         let invalid_endpoint =
             |error: EndpointError| refused(format!("the place to probe {error}")).hint(hint);
 
-        let endpoint =
-            Endpoint::parse(parts.without_path()).map_err(invalid_endpoint)?;
+        let endpoint = Endpoint::parse(parts.without_path()).map_err(invalid_endpoint)?;
         let bucket = target::parse_bucket(bucket).map_err(|failure| failure.hint(hint))?;
         let prefix = prefix.trim_matches('/').to_owned();
         Ok(Self {
@@ -129,7 +128,11 @@ impl S3Location {
                 .as_ref()
                 .ok_or_else(|| invalid("names no server; for Amazon S3, add `--region`"))?;
             let server = format!("https://s3.{region}.amazonaws.com");
-            (server, parts.without_scheme().to_owned(), AddressingStyle::Host)
+            (
+                server,
+                parts.without_scheme().to_owned(),
+                AddressingStyle::Host,
+            )
         } else {
             let server = parts.without_path().to_owned();
             let path = parts.path().strip_prefix('/').unwrap_or_default();

@@ -52,27 +52,23 @@ mod xml;
 use std::time::{Duration, Instant};
 
 use jiff::Timestamp;
-
 use leeward_core::failure::Failure;
-use crate::kubernetes::PortForwards;
 use leeward_core::model::probe::{ProbeFinding, ProbeLog};
+
+use crate::kubernetes::PortForwards;
 use crate::threads::parallel;
+pub use admin::{Account, MinioAdmin, is_access_key_rejected};
+pub use bucket::{Bucket, TimeLimits};
+pub use credentials::S3Credentials;
+pub use download::{ObjectSink, object_too_large};
+pub use list_query::ListQuery;
+pub use location::{AddressingStyle, S3Location, TlsTrust, UnsupportedStorage};
+pub use permissions::{PermissionReport, test_permissions};
+pub use policy::backup_policy;
 use probe_recorder::ProbeRecorder;
 use route::{Route, RouteError};
 use runtime::block_on;
 use send::time_left;
-
-pub use admin::is_access_key_rejected_via;
-pub use admin::{Account, MinioAdmin};
-pub use bucket::{Bucket, TimeLimits};
-pub use credentials::S3Credentials;
-pub use download::{ObjectSink, object_too_large};
-pub use list_page::FolderListing;
-pub use list_query::ListQuery;
-pub use location::{AddressingStyle, S3Location, TlsTrust, UnsupportedStorage};
-pub use permissions::test_permissions_via;
-pub use permissions::{OperationTest, PermissionReport};
-pub use policy::backup_policy;
 pub use stalled::StalledServers;
 pub use storage_probe::{StorageProbe, test_object_name};
 
@@ -81,7 +77,7 @@ pub use storage_probe::{StorageProbe, test_object_name};
 /// # Errors
 /// An entry is an error only if no request could be made, for example because the CA bundle is
 /// invalid.
-pub fn probe_via(
+pub fn probe(
     forwards: &PortForwards,
     requests: &[StorageProbe],
     timeout: Duration,

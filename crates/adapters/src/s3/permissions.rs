@@ -7,6 +7,8 @@ use std::time::{Duration, Instant};
 
 use futures_util::{StreamExt as _, stream};
 use jiff::Timestamp;
+use leeward_core::failure::Failure;
+use leeward_core::model::permission::Permission;
 
 use super::client::Client;
 use super::dialect_search::adapt_to_listing;
@@ -17,9 +19,7 @@ use super::route::Route;
 use super::runtime::block_on;
 use super::send::{send, time_left};
 use super::{ListQuery, S3Credentials, S3Location};
-use leeward_core::failure::Failure;
 use crate::kubernetes::PortForwards;
-use leeward_core::model::permission::Permission;
 
 const MAX_CONCURRENT_LOCATIONS: usize = 8;
 const BODY: &[u8] =
@@ -56,7 +56,7 @@ pub struct PermissionReport {
 ///
 /// # Errors
 /// Fails if a location or the credentials cannot be used to build a request.
-pub fn test_permissions_via(
+pub fn test_permissions(
     forwards: &PortForwards,
     locations: &[S3Location],
     credentials: &S3Credentials,

@@ -1,8 +1,9 @@
 //! Records the steps of a storage probe in a log for `diagnose`.
 
+use leeward_core::model::probe::{ProbeFinding, ProbeLog};
+
 use super::exchange::Exchange;
 use super::location::S3Location;
-use leeward_core::model::probe::{ProbeFinding, ProbeLog};
 
 /// Collects the log of a probe and a short summary of each step.
 #[derive(Debug, Default)]

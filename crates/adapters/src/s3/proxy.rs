@@ -3,17 +3,17 @@
 //! A proxy reports a dead storage in the same way as a host that it cannot resolve or may not reach.
 //! So behind a proxy, only a certificate or an S3 response is evidence about the storage.
 
+use leeward_core::failure::{Failure, external};
+use leeward_core::model::live::{ErrorReason, RequestError};
+use leeward_core::model::location::Endpoint;
+use leeward_core::redact::{Redactor, redact_quoted};
 use reqwest::Url;
 
 use super::S3Location;
 use super::dialect::first_bucket_url;
 use super::request_kind::RequestKind;
 use super::response::{MAX_MESSAGE_CHARS, S3Response, ServerKind};
-use leeward_core::failure::{Failure, external};
-use leeward_core::model::live::{ErrorReason, RequestError};
-use leeward_core::model::location::Endpoint;
 use crate::net::http_client::{self, proxy};
-use leeward_core::redact::{Redactor, redact_quoted};
 
 #[derive(Clone)]
 pub(super) struct Proxy {

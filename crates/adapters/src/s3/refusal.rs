@@ -1,9 +1,10 @@
 //! Turns the refusal of a read into an error that quotes the server, and whose hint follows the cause
 //! (docs/internals/conventions.md 5.2).
 
-use super::response::S3Response;
 use leeward_core::model::live::{ErrorReason, RequestError};
 use leeward_core::redact::redact_quoted;
+
+use super::response::S3Response;
 
 /// Garage reports an unknown key and a wrong secret key as `AccessDenied`, with these messages.
 const GARAGE_KEY_ERRORS: [&str; 2] = ["Forbidden: No such key", "Forbidden: Invalid signature"];
@@ -79,10 +80,10 @@ pub(super) fn refusal_error(kind: ReadKind, response: &S3Response) -> RequestErr
 
 #[cfg(test)]
 mod tests {
+    use leeward_core::redact::Redactor;
     use reqwest::header::HeaderMap;
 
     use super::*;
-    use leeward_core::redact::Redactor;
     use crate::s3::request_kind::RequestKind;
 
     fn refuse(status: u16, code: &str, message: &str) -> RequestError {

@@ -4,6 +4,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
 
 use jiff::Timestamp;
+use leeward_core::failure::{Failure, refused};
+use leeward_core::redact::Redactor;
 use reqwest::header::HeaderMap;
 use reqwest::{Method, Url};
 
@@ -12,8 +14,6 @@ use super::list_page::Cursor;
 use super::request_kind::RequestKind;
 use super::sign::{canonical_query, encode_key, sign_request};
 use super::{ListQuery, S3Credentials, S3Location};
-use leeward_core::failure::{Failure, refused};
-use leeward_core::redact::Redactor;
 
 pub(super) struct S3Request {
     pub(super) kind: RequestKind,
@@ -406,7 +406,8 @@ impl RequestSigner {
             .unwrap_or(self.now);
 
         // Signing fails only for a URL that is no valid URI. The HTTP client reports that error.
-        let Ok((headers, signature)) = sign_request(credentials, &self.region, now, &request) else {
+        let Ok((headers, signature)) = sign_request(credentials, &self.region, now, &request)
+        else {
             return request;
         };
         S3Request {

@@ -6,10 +6,9 @@
 use std::io;
 use std::net::{SocketAddr, ToSocketAddrs as _};
 
+use leeward_core::model::location::Endpoint;
 use reqwest::dns::{Addrs, Name, Resolve, Resolving};
 use tokio::net::lookup_host;
-
-use leeward_core::model::location::Endpoint;
 
 pub(super) struct ServiceResolver(pub(super) Endpoint);
 

@@ -3,15 +3,15 @@
 //! Responses are untrusted. Echoed credentials are redacted, and error codes are validated so that
 //! a server cannot forge lines in the probe's log.
 
+use encoding_rs::UTF_8;
 use jiff::Timestamp;
 use jiff::fmt::rfc2822;
+use leeward_core::model::{region, target};
+use leeward_core::redact::Redactor;
 use reqwest::header::{DATE, HeaderMap};
 
 use super::request_kind::RequestKind;
 use super::xml::{element_text, has_element};
-use leeward_core::model::{region, target};
-use leeward_core::redact::Redactor;
-use encoding_rs::UTF_8;
 
 pub(super) const MAX_MESSAGE_CHARS: usize = 300;
 const S3_HEADER_PREFIXES: [&str; 2] = ["x-amz-", "x-minio-"];

@@ -7,18 +7,19 @@ use std::sync::mpsc;
 use std::thread;
 use std::time::Duration;
 
+use leeward_core::failure::{Failure, external};
+use leeward_core::model::live::{ErrorReason, RequestError};
+use leeward_core::model::location::Endpoint;
+use leeward_core::model::port_forward::ServicePort;
+use leeward_core::suggestion::{Flag, Hint, placeholder};
+
 use super::S3Location;
 use super::proxy::Proxy;
 use super::request_kind::RequestKind;
 use super::resolver::ServiceResolver;
 use super::response::S3Response;
-use leeward_core::failure::{Failure, external};
 use crate::kubernetes::{ForwardError, PortForward, PortForwards, is_in_pod};
-use leeward_core::model::live::{ErrorReason, RequestError};
-use leeward_core::model::location::Endpoint;
-use leeward_core::model::port_forward::ServicePort;
 use crate::net::http_client;
-use leeward_core::suggestion::{Flag, Hint, placeholder};
 
 /// The time limit for a DNS lookup. Without it, a name in `.local` would fail only after multicast
 /// DNS has timed out.

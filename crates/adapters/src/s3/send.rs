@@ -2,6 +2,7 @@
 
 use std::time::{Duration, Instant};
 
+use leeward_core::redact::Resolved;
 use reqwest::Url;
 
 use super::client::Client;
@@ -9,7 +10,6 @@ use super::exchange::Exchange;
 use super::request::S3Request;
 use super::response::S3Response;
 use super::route::Route;
-use leeward_core::redact::Resolved;
 
 /// Only this much of a body is searched for an error.
 pub(super) const MAX_BODY_BYTES: usize = 64 * 1024;

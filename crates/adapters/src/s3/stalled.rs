@@ -4,8 +4,9 @@
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard};
 
-use super::S3Location;
 use leeward_core::model::port_forward::SiteAccess;
+
+use super::S3Location;
 
 /// Clones share their state.
 #[derive(Clone, Default)]

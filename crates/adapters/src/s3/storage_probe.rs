@@ -1,8 +1,9 @@
 //! The settings of a storage probe: its location, its keys and its test object.
 
+use leeward_core::failure::{Failure, external};
+
 use super::credentials::S3Credentials;
 use super::location::S3Location;
-use leeward_core::failure::{Failure, external};
 
 /// The settings for probing one location.
 #[derive(Debug, Clone)]

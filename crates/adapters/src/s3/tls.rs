@@ -5,6 +5,8 @@
 
 use std::sync::{Arc, LazyLock, OnceLock};
 
+use leeward_core::failure::{Failure, external, refused};
+use leeward_core::suggestion::{Flag, Hint, placeholder};
 use reqwest::ClientBuilder;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::{WebPkiServerVerifier, verify_server_name};
@@ -21,8 +23,6 @@ use x509_cert::der::oid::db::rfc5280::ID_KP_SERVER_AUTH;
 use x509_cert::ext::pkix::{BasicConstraints, ExtendedKeyUsage};
 
 use super::TlsTrust;
-use leeward_core::failure::{Failure, external, refused};
-use leeward_core::suggestion::{Flag, Hint, placeholder};
 
 /// Only read if a server presents the certificate of a CA.
 static SYSTEM_CERTIFICATES: LazyLock<Vec<CertificateDer<'static>>> =
@@ -31,7 +31,9 @@ static SYSTEM_CERTIFICATES: LazyLock<Vec<CertificateDer<'static>>> =
 /// Creating this verifier reads all certificates of the system, so the clients share one.
 static SYSTEM_VERIFIER: LazyLock<Option<Arc<dyn ServerCertVerifier>>> = LazyLock::new(|| {
     let provider = Arc::new(aws_lc_rs::default_provider());
-    Some(Arc::new(rustls_platform_verifier::Verifier::new(provider).ok()?))
+    Some(Arc::new(
+        rustls_platform_verifier::Verifier::new(provider).ok()?,
+    ))
 });
 
 /// Accepts what `standard` accepts, and a trusted CA certificate as the server's own.

@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 use std::time::Instant;
 
+use encoding_rs::UTF_8;
+use leeward_core::integrity::DeletedObjects;
 use serde::Deserialize;
 
 use super::bucket::Bucket;
 use super::send::send_and_read;
 use super::xml::has_element;
-use leeward_core::integrity::DeletedObjects;
-use encoding_rs::UTF_8;
 
 /// Enough for a page of 1,000 versions with the longest keys.
 const MAX_PAGE_BYTES: usize = 4 << 20;

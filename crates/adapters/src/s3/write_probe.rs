@@ -4,6 +4,8 @@
 
 use std::time::Instant;
 
+use leeward_core::model::probe::ProbeFinding;
+
 use super::S3Location;
 use super::client::Client;
 use super::exchange::Exchange;
@@ -11,7 +13,6 @@ use super::probe_recorder::ProbeRecorder;
 use super::request::RequestSigner;
 use super::response::S3Response;
 use super::send::{send, send_and_read, time_left};
-use leeward_core::model::probe::ProbeFinding;
 
 const BODY: &str = "Written by `leeward diagnose --write-probe`, which removes it at once; it may be deleted at any time.\n";
 /// The marker is padded, because a disk that is too full for a backup still accepts tiny objects.

@@ -48,7 +48,7 @@ pub fn run(
 }
 
 /// Like [`run`], for a program that also writes files. It is killed once `is_too_large` returns true.
-pub fn run_until(
+pub(crate) fn run_until(
     command: Command,
     timeout: Duration,
     max_output_bytes: u64,

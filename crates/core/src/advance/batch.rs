@@ -12,7 +12,7 @@ const MAX_LATER_DELAY: SignedDuration = SignedDuration::from_hours(25);
 
 /// Returns whether the clusters that have been ready for `stage` since `ready_at` should wait for the
 /// other clusters of their incident. They never wait for one that is unreachable or failing.
-pub fn should_wait_for_others(
+pub(crate) fn should_wait_for_others(
     stage: Stage,
     ready_at: Option<Timestamp>,
     others: impl IntoIterator<Item = Reason>,

@@ -14,7 +14,7 @@ use crate::model::symptoms::BackupClock;
 use crate::suggestion::SuggestedCommand;
 
 /// How long the original storage has to work, unless `leeward.yaml` sets another period.
-pub const DEFAULT_STABLE_PERIOD: SignedDuration = SignedDuration::from_hours(1);
+pub(crate) const DEFAULT_STABLE_PERIOD: SignedDuration = SignedDuration::from_hours(1);
 
 /// The number of passed probes that a failback needs. The last is that of the proposing run, so it is
 /// not recorded.
@@ -22,24 +22,24 @@ const REQUIRED_PROBES: usize = 3;
 
 /// The storage that a cluster's backups were moved away from.
 #[derive(Debug, Clone, Copy)]
-pub struct OriginalStorage<'a> {
+pub(crate) struct OriginalStorage<'a> {
     /// The entries that the schedules used. The first one takes the test backup.
-    pub storages: &'a [String],
+    pub(crate) storages: &'a [String],
     /// When the backups left it.
-    pub left_at: Option<Timestamp>,
+    pub(crate) left_at: Option<Timestamp>,
     /// When the current stage was merged. No run has probed the storage before.
-    pub watched_since: Option<Timestamp>,
-    pub change_digest: &'a str,
+    pub(crate) watched_since: Option<Timestamp>,
+    pub(crate) change_digest: &'a str,
     /// All Backups of the cluster.
-    pub backups: &'a [BackupObject],
-    pub stable_period: SignedDuration,
+    pub(crate) backups: &'a [BackupObject],
+    pub(crate) stable_period: SignedDuration,
     /// The `verify` command that takes a test backup on it.
-    pub test_backup: &'a SuggestedCommand,
+    pub(crate) test_backup: &'a SuggestedCommand,
 }
 
 /// The step towards a failback from a storage that responds.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum FailbackStep {
+pub(crate) enum FailbackStep {
     TakeTestBackup,
     Stay(Progress),
     /// The storage has been stable since this time.
@@ -47,13 +47,13 @@ pub enum FailbackStep {
 }
 
 impl<'a> OriginalStorage<'a> {
-    pub fn name(&self) -> &'a str {
+    pub(crate) fn name(&self) -> &'a str {
         self.storages.first().map_or("", String::as_str)
     }
 
     /// Returns the first backup that succeeded here after the incident. It starts the stable period,
     /// and records failed probes.
-    pub fn first_good_backup(&self) -> Option<&'a BackupObject> {
+    pub(crate) fn first_good_backup(&self) -> Option<&'a BackupObject> {
         self.new_backups()
             .filter(|backup| backup.is_restorable())
             .min_by_key(|backup| backup.meta.created_at)
@@ -61,7 +61,7 @@ impl<'a> OriginalStorage<'a> {
 
     /// Like [`Self::decide`], but also requires several probes. The caller has to store
     /// [`Self::probes_to_record`].
-    pub fn decide_with_probes(&self, now: Timestamp) -> FailbackStep {
+    pub(crate) fn decide_with_probes(&self, now: Timestamp) -> FailbackStep {
         let due = match self.decide(now) {
             FailbackStep::Propose(due) if !self.stable_period.is_zero() => due,
             step => return step,
@@ -85,7 +85,7 @@ impl<'a> OriginalStorage<'a> {
 
     /// Returns the times to store on [`Self::first_good_backup`] after a successful probe, or `None` if
     /// that probe adds nothing.
-    pub fn probes_to_record(&self, now: Timestamp) -> Option<Vec<Timestamp>> {
+    pub(crate) fn probes_to_record(&self, now: Timestamp) -> Option<Vec<Timestamp>> {
         let probes = self.counted_probes(now);
         let is_needed = !self.stable_period.is_zero() && probes.len() < REQUIRED_PROBES;
         (is_needed && probes.last() == Some(&now)).then_some(probes)
@@ -135,7 +135,7 @@ impl<'a> OriginalStorage<'a> {
     }
 
     /// Decides the next step after a successful probe, by the backups and the stable period alone.
-    pub fn decide(&self, now: Timestamp) -> FailbackStep {
+    pub(crate) fn decide(&self, now: Timestamp) -> FailbackStep {
         let name = self.name();
         let Some(good_backup) = self.first_good_backup() else {
             return self.request_backup(now);

@@ -25,13 +25,13 @@ mod test_backups;
 #[cfg(test)]
 mod tests;
 
-pub use crate::model::progress::{AdvanceState, Progress, Protection, ProtectionState, Reason};
-pub use crate::model::symptoms::MAX_ROLLOUT_TIME;
-pub use crate::model::symptoms::has_symptoms;
-pub use batch::should_wait_for_others;
-pub use failback::{DEFAULT_STABLE_PERIOD, FailbackStep, OriginalStorage};
+pub(crate) use batch::should_wait_for_others;
+pub(crate) use failback::{DEFAULT_STABLE_PERIOD, FailbackStep, OriginalStorage};
 pub use refused_key::KeyState;
 pub use rescue::buffer_flags;
-pub use rescue::{Rescue, RescueEvidence};
-pub use stage::{MergedStage, StageStep};
+pub(crate) use rescue::{Rescue, RescueEvidence};
+pub(crate) use stage::{MergedStage, StageStep};
 pub(crate) use test_backups::Attempts;
+
+pub use crate::model::progress::{AdvanceState, Progress, Protection, ProtectionState, Reason};
+pub use crate::model::symptoms::{MAX_ROLLOUT_TIME, has_symptoms};

@@ -16,7 +16,7 @@ pub enum KeyState {
 
 impl KeyState {
     /// Returns `None` if the failure is not about a key, or if the probe cannot tell.
-    pub fn find(
+    pub(crate) fn find(
         remedy: Remedy,
         probe: &ProbeSummary,
         contradiction: Option<&Contradiction>,

@@ -7,19 +7,19 @@ use crate::suggestion::{Arguments, Flag, placeholder};
 
 /// The parts of a diagnosis that decide the rescue.
 #[derive(Debug, Clone, Copy)]
-pub struct RescueEvidence<'a> {
-    pub remedy: Remedy,
-    pub confidence: Confidence,
-    pub repair: Option<&'a SuggestedSetting>,
+pub(crate) struct RescueEvidence<'a> {
+    pub(crate) remedy: Remedy,
+    pub(crate) confidence: Confidence,
+    pub(crate) repair: Option<&'a SuggestedSetting>,
     /// `None` if no wrong setting could explain the cause, as with a full storage.
-    pub track_record: Option<TrackRecord>,
+    pub(crate) track_record: Option<TrackRecord>,
     /// Whether a Backup has ever succeeded on the failing endpoint.
-    pub has_good_backup: bool,
+    pub(crate) has_good_backup: bool,
 }
 
 /// The response to a diagnosis.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Rescue {
+pub(crate) enum Rescue {
     NotNeeded,
     /// The fault usually passes by itself.
     Wait,
@@ -28,7 +28,7 @@ pub enum Rescue {
 }
 
 impl RescueEvidence<'_> {
-    pub fn decide(&self) -> Rescue {
+    pub(crate) fn decide(&self) -> Rescue {
         let has_worked = match self.track_record {
             Some(record) => record == TrackRecord::Worked,
             None => self.has_good_backup,

@@ -15,27 +15,27 @@ use crate::verify::{Check, CheckName, Outcome, Verdict};
 
 /// A merged stage and the result of verifying it with the existing Backups.
 #[derive(Debug, Clone, Copy)]
-pub struct MergedStage<'a> {
-    pub state: IncidentState,
-    pub merged_at: Option<Timestamp>,
+pub(crate) struct MergedStage<'a> {
+    pub(crate) state: IncidentState,
+    pub(crate) merged_at: Option<Timestamp>,
     /// The storages on which a backup proves the stage.
-    pub storages: &'a [String],
+    pub(crate) storages: &'a [String],
     /// Whether a schedule writes to one of them.
-    pub has_schedule: bool,
-    pub change_digest: &'a str,
-    pub verdict: &'a Verdict,
+    pub(crate) has_schedule: bool,
+    pub(crate) change_digest: &'a str,
+    pub(crate) verdict: &'a Verdict,
     /// The Backup that the verdict is about.
-    pub backup: Option<&'a BackupObject>,
-    pub restorability: Option<&'a Restorability>,
+    pub(crate) backup: Option<&'a BackupObject>,
+    pub(crate) restorability: Option<&'a Restorability>,
     /// All Backups of the cluster.
-    pub backups: &'a [BackupObject],
+    pub(crate) backups: &'a [BackupObject],
     /// The `verify` command for this cluster and incident.
-    pub verify: &'a SuggestedCommand,
+    pub(crate) verify: &'a SuggestedCommand,
 }
 
 /// The step that a merged stage allows.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum StageStep {
+pub(crate) enum StageStep {
     /// A backup has proven the stage. `summary` says what can be restored.
     Proven {
         next: NextStep,
@@ -46,7 +46,7 @@ pub enum StageStep {
 }
 
 impl MergedStage<'_> {
-    pub fn decide(&self, now: Timestamp) -> StageStep {
+    pub(crate) fn decide(&self, now: Timestamp) -> StageStep {
         let is_unusable = self
             .restorability
             .is_some_and(Restorability::needs_replacement);

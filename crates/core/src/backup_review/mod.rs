@@ -24,16 +24,16 @@ mod tests;
 mod unmanaged;
 
 pub use change::{BeforeAndAfter, ClusterChange};
+use edit::Edit;
 pub use facts::ReviewFacts;
+use intent::Intent;
 pub use neighbours::Neighbours;
 pub use settings::OperatorInUse;
+use stake::Stake;
 pub use unmanaged::warn_about_unmanaged_clusters;
 
 use crate::model::finding::{Finding, ids};
 use crate::preview::{RootPreview, SharedPreviewData};
-use edit::Edit;
-use intent::Intent;
-use stake::Stake;
 
 impl ClusterChange {
     /// Adds the findings of the review to the cluster's object in `previews`.

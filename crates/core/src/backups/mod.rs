@@ -25,11 +25,10 @@ use crate::redact::Resolved;
 pub use binlogs::LeftBinlogs;
 pub(crate) use data::BackupData;
 pub(crate) use rclone::{ClusterSite, delete_file_command};
-pub(crate) use review::ALL_BACKUPS;
-pub use review::{DeletionPlan, DeletionReview, Expiry, Hold, IncidentFacts, Release, Verdict};
+pub(crate) use review::{ALL_BACKUPS, Hold, Release, Verdict};
+pub use review::{DeletionPlan, DeletionReview, Expiry, IncidentFacts};
 pub use variable_check::list_variable_checks;
-pub use volume::BackupVolume;
-pub(crate) use volume::describe_volumes;
+pub(crate) use volume::{BackupVolume, describe_volumes};
 
 pub(crate) const BACKUP_RESOURCE: &str = "perconaxtradbclusterbackups.pxc.percona.com";
 
@@ -75,13 +74,13 @@ pub enum RetentionReason {
     LegacyLabels,
 }
 
-impl_as_str! { RetentionReason:
+impl_as_str! { pub RetentionReason:
     Retention "retention", Unfinished "unfinished", Deleting "deleting", OnDemand "on-demand", Failed "failed",
     ScheduleGone "schedule-gone", NoLimit "no-limit", LegacyLabels "legacy-labels"
 }
 
 impl RetentionReason {
-    pub fn needs_manual_deletion(self) -> bool {
+    pub(crate) fn needs_manual_deletion(self) -> bool {
         matches!(
             self,
             Self::OnDemand | Self::Failed | Self::ScheduleGone | Self::NoLimit | Self::LegacyLabels

@@ -12,16 +12,16 @@ use crate::model::quantity::{Quantity, format_size};
 
 /// The volume that holds one backup.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct BackupVolume {
+pub(crate) struct BackupVolume {
     /// The name of the `PersistentVolumeClaim`.
-    pub claim: String,
+    pub(crate) claim: String,
     /// The size that the claim requests; null if it is unknown.
-    pub bytes: Option<u64>,
+    pub(crate) bytes: Option<u64>,
 }
 
 impl BackupVolume {
     /// Returns `None` if the Backup has no volume.
-    pub fn from_backup(backup: &BackupObject, spec: &BackupSpec) -> Option<Self> {
+    pub(crate) fn from_backup(backup: &BackupObject, spec: &BackupSpec) -> Option<Self> {
         let claim = backup.destination.strip_prefix("pvc/")?;
         let size_of_storage = || {
             let storage = spec.storages.get(&backup.storage)?;

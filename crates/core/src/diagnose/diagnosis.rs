@@ -54,9 +54,9 @@ pub struct Diagnosis {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct OtherFailure {
     /// The names of the storages at that location.
-    pub storages: Vec<String>,
+    pub(crate) storages: Vec<String>,
     /// The most likely cause.
-    pub suspect: Suspect,
+    pub(crate) suspect: Suspect,
 }
 
 /// Finds the most likely cause of the backup failures in `evidence`.

@@ -35,22 +35,22 @@ pub struct Evidence {
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct LogContext {
     /// Where the lines come from.
-    pub source: LogOrigin,
+    pub(crate) source: LogOrigin,
     /// The name of the Backup that the log belongs to.
-    pub backup: Option<String>,
+    pub(crate) backup: Option<String>,
     /// The name of the storage that the log belongs to.
-    pub storage: Option<String>,
+    pub(crate) storage: Option<String>,
     /// When the log started, or when the reported state was reached.
-    pub time: Option<Timestamp>,
+    pub(crate) time: Option<Timestamp>,
     /// Caps the confidence for sources that may only repeat the errors of other components.
-    pub max_confidence: Option<Confidence>,
+    pub(crate) max_confidence: Option<Confidence>,
     /// Whether the log belongs to the binlog collector, which uploads independently of backups.
-    pub is_from_collector: bool,
+    pub(crate) is_from_collector: bool,
 }
 
 /// Where the lines of a log come from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub enum LogOrigin {
+pub(crate) enum LogOrigin {
     /// Supplied by the user, or produced by a probe.
     #[default]
     Supplied,
@@ -177,7 +177,7 @@ pub struct Log {
 #[derive(Debug, Clone)]
 pub struct MatchedLines {
     /// The signature that the lines match.
-    pub signature: &'static Signature,
+    pub(crate) signature: &'static Signature,
     /// The host or service that the lines mention.
     pub(super) subject: LineSubject,
     /// Whether the binlog collector wrote the lines.
@@ -191,28 +191,28 @@ pub struct MatchedLines {
     /// Set if the latest line is the status of an object.
     pub(super) status: Option<StatusDetail>,
     /// How many lines match.
-    pub count: u64,
+    pub(crate) count: u64,
     /// The position of the earliest line in chronological order, starting at 1.
-    pub first_position: u64,
+    pub(crate) first_position: u64,
     /// The position of the latest line.
-    pub last_position: u64,
+    pub(crate) last_position: u64,
     /// The timestamp of the earliest line, if it has one.
     pub(super) first_time: Option<LogTime>,
     /// The timestamp of the latest line, if it has one.
     pub(super) last_time: Option<LogTime>,
     /// The first few distinct lines, with secrets redacted.
-    pub sample_lines: Vec<MatchedLine>,
+    pub(crate) sample_lines: Vec<MatchedLine>,
     /// The latest line, with secrets redacted.
     pub(super) latest_line: MatchedLine,
 }
 
 /// A log line that matches a signature.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct MatchedLine {
+pub(crate) struct MatchedLine {
     /// The line number, starting at 1.
-    pub number: u64,
+    pub(crate) number: u64,
     /// The text, with secrets redacted.
-    pub text: String,
+    pub(crate) text: String,
     /// The parsed parts of the line.
     pub(super) fields: ErrorFields,
 }

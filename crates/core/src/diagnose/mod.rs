@@ -35,35 +35,35 @@ mod tests;
 mod text;
 mod weigh;
 
-pub use crate::model::cause::{Cause, Confidence, Remedy, Side};
-pub use context::failure_context::{
+pub(crate) use context::failure_context::{
     FailureContext, FailurePeriod, LastGoodBackup, PendingDeletion,
 };
-pub use diagnosis::{Diagnosis, OtherFailure, diagnose, diagnose_probe, failing_storage};
-pub use evidence::{ContainerLogId, Evidence, Log, LogContext, LogOrigin, PodRole};
-pub use kubectl::Inspection;
-pub(crate) use kubectl::InspectionTarget;
+pub use diagnosis::{Diagnosis, diagnose, diagnose_probe, failing_storage};
+pub(crate) use evidence::LogOrigin;
+pub use evidence::{ContainerLogId, Evidence, Log, LogContext, PodRole};
+pub(crate) use kubectl::{Inspection, InspectionTarget};
 pub use objects::log_selection::OperatorLogFilter;
 pub use objects::observed::{
     BACKUPS_LABEL, ClusterSnapshot, FailedRead, JOBS_LABEL, LEASE_LABEL, Observed,
 };
-pub use parse::Peer;
-pub use parse::{Client, ErrorFields, Step};
-pub use probe::comparison::{Contradiction, Mismatch, ProbeSummary};
+pub(crate) use parse::Peer;
+pub use probe::comparison::ProbeSummary;
+pub(crate) use probe::comparison::{Contradiction, Mismatch};
 pub(crate) use probe::results::probe_notes;
 pub use probe::results::{PROBE_LOG_NAME, error_lines, is_probe, probe_log_name, scan_probe};
-pub use remedy::advice::{Advice, Check};
-pub use remedy::decision::decide_with_versions;
-pub use remedy::decision::{Decision, Intent, NextStep, decide};
-pub use remedy::recovery_groups::{
-    DeclaredEndpoints, RecoveryGroup, RecoveryNeed, group_recoveries,
-};
+pub(crate) use remedy::advice::Check;
+pub use remedy::decision::{Decision, Intent, NextStep, decide_remedy};
+pub use remedy::recovery_groups::{DeclaredEndpoints, RecoveryNeed, group_recoveries};
 pub use scan::scanner::Scanner;
 pub use settings::failing_storage::live_storage_name;
 pub use settings::settings_evidence::{
     CommitSummary, DeclaredStorage, EarlierSettings, SettingsEvidence, SettingsHistory,
 };
-pub use settings::storage_settings::{SettingChange, StorageSettings, is_same_server};
-pub use settings::worked_before::{TrackRecord, WorkedBefore, needs_git_history};
+pub use settings::storage_settings::{StorageSettings, is_same_server};
+pub(crate) use settings::worked_before::WorkedBefore;
+pub use settings::worked_before::{TrackRecord, needs_git_history};
 pub use text::masker::Masker;
-pub use weigh::suspect::{Citation, Suspect};
+pub(crate) use weigh::suspect::Citation;
+pub use weigh::suspect::Suspect;
+
+pub use crate::model::cause::{Cause, Confidence, Remedy, Side};

@@ -17,7 +17,12 @@ pub struct Kubectl<'a> {
 
 impl Kubectl<'_> {
     /// Returns a command for one object, with all arguments quoted.
-    pub fn command(self, verb: &str, id: &ObjectId, arguments: &[&str]) -> Result<String, Failure> {
+    pub(crate) fn command(
+        self,
+        verb: &str,
+        id: &ObjectId,
+        arguments: &[&str],
+    ) -> Result<String, Failure> {
         let kubeconfig = self.kubeconfig.map(Path::to_string_lossy);
         let mut words: Vec<&str> = Vec::new();
         if let Some(context) = self.context {

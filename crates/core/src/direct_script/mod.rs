@@ -29,11 +29,10 @@ use crate::plan::Plan;
 use crate::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
 use block::build_block;
 use contexts::check_context;
-use script::render_script;
-
 pub use kubectl::Kubectl;
 pub use ownership::patch_without_ownership;
 pub use parents::Parents;
+use script::render_script;
 pub use script::{EXIT_STATUS, ScriptBlock, render_blocks};
 pub use suspension::Suspender;
 

@@ -6,9 +6,10 @@
 
 use std::collections::HashMap;
 
+use leeward_kustomize::files::Files;
+
 use super::reconciler::Reconciler;
 use crate::discovery::{self, Installation, Inventory, Root};
-use leeward_kustomize::files::Files;
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
 

@@ -9,10 +9,10 @@ use crate::model::object::{Object, ObjectId};
 
 /// A Kustomization or Application as it is deployed.
 pub(super) struct Reconciler<'a> {
-    pub controller: Controller,
-    pub object: Object,
+    pub(crate) controller: Controller,
+    pub(crate) object: Object,
     /// The Kustomization or Application that deploys this one, if it is in the repository.
-    pub parent: Option<&'a Installation>,
+    pub(crate) parent: Option<&'a Installation>,
 }
 
 impl<'a> Reconciler<'a> {
@@ -108,8 +108,8 @@ impl<'a> Reconciler<'a> {
 /// A field that names a folder to deploy.
 pub(super) struct SourcePath {
     /// The field in the syntax of `kubectl wait`, such as `{.spec.source.path}`.
-    pub field: String,
-    pub path: String,
+    pub(crate) field: String,
+    pub(crate) path: String,
 }
 
 /// Returns the folders that a Kustomization or Application deploys.

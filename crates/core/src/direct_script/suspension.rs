@@ -15,8 +15,7 @@ use super::script::ScriptBlock;
 use crate::discovery::{Installation, Inventory, Root};
 use crate::failure::{Failure, refused};
 use crate::model::argo::SKIP_RECONCILE;
-use crate::model::flux::FLUX_FIELD_MANAGER;
-use crate::model::flux::FLUX_RECONCILE;
+use crate::model::flux::{FLUX_FIELD_MANAGER, FLUX_RECONCILE};
 use crate::model::object::ObjectId;
 use crate::suggestion::{Flag, Hint, placeholder};
 
@@ -32,9 +31,9 @@ pub struct Suspender<'a> {
 
 /// A reconciler to suspend.
 pub(super) struct Suspension<'a> {
-    pub reconciler: Reconciler<'a>,
+    pub(crate) reconciler: Reconciler<'a>,
     /// Whether it is on another API server than the database.
-    pub is_remote: bool,
+    pub(crate) is_remote: bool,
 }
 
 impl<'a> Suspender<'a> {

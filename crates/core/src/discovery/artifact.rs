@@ -3,13 +3,13 @@
 //! An `ArtifactGenerator` copies folders to new paths, and a pipeline can push one subfolder as an
 //! OCI artifact or into a bucket. `spec.path` is then not a path in the repository.
 
+use leeward_kustomize::files::{Entry, Files};
 use serde_json::Value;
 
 use super::config_objects::common_depth;
 use super::deploy_source::DeploySource;
 use super::documents::FileObject;
 use super::folder_sync::SyncSpec;
-use leeward_kustomize::files::{Entry, Files};
 use crate::model::flux::FluxObject;
 use crate::model::json_fields::{items, strings};
 use crate::model::object::{Object, ObjectId};

@@ -7,14 +7,13 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use leeward_kustomize::files::{Entry, Files};
+use leeward_kustomize::{encoding, is_remote};
 use serde_json::Value;
 
 use super::kustomization::{self, Kustomization};
 use super::resolve::{PathKind, ResolvedPath, read_build_input, resolve};
 use crate::failure::{Failure, refused};
-use leeward_kustomize::encoding;
-use leeward_kustomize::files::{Entry, Files};
-use leeward_kustomize::is_remote;
 use crate::model::json_fields::strings;
 use crate::model::path::RepoPath;
 use crate::model::remote_address::{RemoteAddress, VENDOR_HINT};

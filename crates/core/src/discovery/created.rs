@@ -5,13 +5,13 @@
 
 use std::collections::BTreeSet;
 
+use leeward_kustomize::files::{Entry, Files};
 use memchr::memmem;
 
 use super::kustomization::{DEFAULT_FILE_NAME, Kustomization, find_in_folder};
 use super::manifest_file::{Content, ManifestFile};
 use super::{IndexedTree, Root, list_local_inputs};
 use crate::failure::Failure;
-use leeward_kustomize::files::{Entry, Files};
 use crate::model::finding::{Finding, ids};
 use crate::model::name::and_more;
 use crate::model::path::RepoPath;

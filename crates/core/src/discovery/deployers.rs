@@ -147,7 +147,7 @@ impl Deployers {
     }
 
     /// Returns the owner that identifies a site: the one that applies its own entry point.
-    pub fn bootstrap_owner(&self, site: &Site) -> Option<&Value> {
+    pub(crate) fn bootstrap_owner(&self, site: &Site) -> Option<&Value> {
         self.bootstrap_owners.get(&site.entry_point)
     }
 

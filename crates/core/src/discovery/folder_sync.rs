@@ -5,13 +5,14 @@
 
 use std::collections::BTreeSet;
 
+use leeward_kustomize::files::Files;
+
 use super::deploy_source::{DeploySource, SourceMatch, ThisRepository};
 use super::file_filter::FileFilter;
 use super::graph::IncludeGraph;
 use super::resolve::{PathKind, resolve};
 use super::{BuildSettings, Owner, Site};
 use crate::failure::Failure;
-use leeward_kustomize::files::Files;
 use crate::model::path::RepoPath;
 use crate::model::revision::Revision;
 

@@ -1,8 +1,9 @@
 //! Describes a root as versions up to 0.4.0 saw it, which gives its clusters their
 //! [former ids](crate::model::former_ids).
 
-use super::{BuildSettings, Controller, Inventory, Owner, Root};
 use leeward_kustomize::files::Files;
+
+use super::{BuildSettings, Controller, Inventory, Owner, Root};
 use crate::model::flux::FluxObject;
 use crate::model::former_ids::NameAffixes;
 

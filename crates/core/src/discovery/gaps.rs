@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
+use leeward_kustomize::encoding;
 use regex::Regex;
 
 use super::application_set::find_broken_files;
@@ -15,7 +16,6 @@ use super::read_error::{UnreadableFile, decode, is_template};
 use super::rendering::{parse_objects, read_text};
 use super::{IndexedTree, Root, documents, helm, plain, scan};
 use crate::failure::Failure;
-use leeward_kustomize::encoding;
 use crate::model::object::PXC_KIND;
 use crate::model::path::RepoPath;
 use crate::model::yaml;

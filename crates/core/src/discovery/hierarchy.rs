@@ -7,6 +7,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use leeward_kustomize::Cache;
+
 use super::application_set::{
     self, GeneratedApplication, GeneratedSet, LiveApplications, UnsettledSet,
 };
@@ -21,7 +23,6 @@ use super::rendering::{BuildInput, ResourceIndex, SourceFiles};
 use super::scan::TreeScan;
 use super::site::{Destination, Site};
 use super::{Controller, argo, variables};
-use leeward_kustomize::Cache;
 use crate::model::argo::ARGO_GROUP;
 use crate::model::object::Object;
 use crate::model::path::RepoPath;

@@ -75,8 +75,9 @@ fn overlaps_backup_spec(pointer: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use serde_json::json;
+
+    use super::*;
 
     #[test]
     fn ignore_rule_matters_only_if_it_covers_the_backup_spec() {

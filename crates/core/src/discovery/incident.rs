@@ -12,12 +12,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use anyhow::Context as _;
+use leeward_kustomize::encoding;
+use leeward_kustomize::files::{Entry, Files};
 use memchr::memmem;
 
 use super::kustomization;
 use crate::failure::{Failure, refused};
-use leeward_kustomize::encoding;
-use leeward_kustomize::files::{Entry, Files};
 use crate::model::incident::{FoundIncident, Incident};
 use crate::model::path::RepoPath;
 

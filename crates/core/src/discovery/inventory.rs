@@ -141,7 +141,7 @@ impl IndexedTree<'_> {
     }
 
     /// Returns the kustomizations with a cluster that `discovery` omits, if nothing includes them.
-    pub fn unowned_roots(&self, discovery: &RepoDiscovery) -> anyhow::Result<Vec<Root>> {
+    pub(crate) fn unowned_roots(&self, discovery: &RepoDiscovery) -> anyhow::Result<Vec<Root>> {
         let mut folders: BTreeSet<RepoPath> = self
             .scan
             .clusters

@@ -2,16 +2,15 @@
 //! case-insensitive.
 
 use anyhow::Context as _;
-use serde_json::{Map, Value};
-
-use crate::failure::{Failure, refused};
 use leeward_kustomize::encoding;
 use leeward_kustomize::files::Files;
+use serde_json::{Map, Value};
+
+use super::resolve::{PathKind, resolve};
+use crate::failure::{Failure, refused};
 use crate::model::path::RepoPath;
 use crate::model::yaml;
 use crate::suggestion::SuggestedCommand;
-
-use super::resolve::{PathKind, resolve};
 
 /// The usual name of a kustomization file, and the one that leeward creates.
 pub(super) const DEFAULT_FILE_NAME: &str = "kustomization.yaml";

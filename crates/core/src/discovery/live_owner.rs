@@ -1,5 +1,7 @@
 //! Reads what a live Flux Kustomization or Argo CD Application applies.
 
+use leeward_kustomize::files::Files;
+use leeward_kustomize::{Cache, Options, Restrictor};
 use serde_json::{Value, json};
 
 use super::folder_sync::{ManifestScope, SyncSpec};
@@ -7,8 +9,6 @@ use super::{
     BuildSettings, Controller, PreparedBuild, TransformEffect, argo, flux, kustomization, resolve,
 };
 use crate::failure::Failure;
-use leeward_kustomize::files::Files;
-use leeward_kustomize::{Cache, Options, Restrictor};
 use crate::model::path::RepoPath;
 use crate::model::revision::Revision;
 
@@ -115,8 +115,10 @@ fn keeps_backup(settings: &BuildSettings, files: &dyn Files, cluster: &Value) ->
         ..Options::default()
     };
 
-    leeward_kustomize::build(&files, folder.as_str(), &options, &Cache::default()).is_ok_and(|built| {
-        let mut objects = built.objects.iter();
-        objects.any(|object| object.to_json()["spec"]["backup"] == cluster["spec"]["backup"])
-    })
+    leeward_kustomize::build(&files, folder.as_str(), &options, &Cache::default()).is_ok_and(
+        |built| {
+            let mut objects = built.objects.iter();
+            objects.any(|object| object.to_json()["spec"]["backup"] == cluster["spec"]["backup"])
+        },
+    )
 }

@@ -1,11 +1,12 @@
 //! Tells Kubernetes manifests from other YAML and JSON files. Most manifests are recognized without
 //! being parsed.
 
-use super::resolve::{PathKind, resolve};
-use crate::failure::Failure;
 use leeward_kustomize::encoding::lossy_text;
 use leeward_kustomize::files::Files;
 use leeward_kustomize::read_manifest;
+
+use super::resolve::{PathKind, resolve};
+use crate::failure::Failure;
 use crate::model::path::RepoPath;
 
 /// The comment that makes Argo CD skip a file in a folder without a kustomization.

@@ -14,9 +14,8 @@
 //! `remote` brings in remote bases.
 //! `classify` decides what a file is, `script` what scripts deploy, and `usage` what is in use.
 
-use memchr::memmem;
-
 use leeward_kustomize::files::{Entry, Files};
+use memchr::memmem;
 
 mod advice;
 mod application_set;
@@ -72,28 +71,26 @@ mod variables;
 #[cfg(test)]
 mod tests;
 
-pub use crate::model::argo::argo_sources;
 pub use application_set::{LiveApplications, UnsettledSet};
-pub use build_inputs::list_build_inputs;
-pub use build_inputs::{FOLDER_FIELDS, list_local_inputs};
+pub use build_inputs::{FOLDER_FIELDS, list_build_inputs, list_local_inputs};
 pub use build_settings::{BuildSettings, PreparedBuild};
 pub use classify::Tool;
 pub use created::CreatedKustomization;
 pub use deployers::{Deployers, SiteOwner, Stranding};
 pub use former_root::FormerRoot;
-pub use gaps::Gaps;
-pub use incident::follow_moved_root;
-pub use incident::{IncidentFile, find_incident_files};
+pub(crate) use gaps::Gaps;
+pub use incident::{IncidentFile, find_incident_files, follow_moved_root};
 pub use inventory::{Installation, Inventory};
 pub use read_error::UnreadableFile;
-pub use resolve::{PathKind, ResolvedPath, read_build_input, resolve};
-pub use root::{Controller, Owner, Root, Transform, TransformEffect};
-pub use root_selection::RepoDiscovery;
+pub use resolve::{PathKind, read_build_input, resolve};
+pub use root::{Controller, Owner, Root};
+pub(crate) use root::{Transform, TransformEffect};
+pub(crate) use root_selection::RepoDiscovery;
 pub use scan::has_yaml_or_json_name;
-pub use secret::{
-    Sealing, SealingController, SecretForm, SecretLookup, SecretSource, SecretSources, SecretTree,
-};
-pub use site::{Site, deploys_remotely};
+pub(crate) use secret::{Sealing, SecretForm, SecretSource};
+pub use secret::{SecretLookup, SecretSources, SecretTree};
+pub use site::Site;
+pub(crate) use site::deploys_remotely;
 pub use tree::IndexedTree;
 pub use unmanaged::{ClusterOrigin, UnmanagedCluster};
 pub use unowned_file::UnownedFile;

@@ -9,6 +9,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
+use leeward_kustomize::files::Files;
 use regex::Regex;
 
 use super::application_set::{GeneratedSet, UnsettledSet};
@@ -19,7 +20,6 @@ use super::folder_sync::{FolderSync, ManifestScope, SyncSpec};
 use super::graph::IncludeGraph;
 use super::scan::{TreeScan, mentions_controller};
 use super::{Controller, argo, artifact, documents, flux};
-use leeward_kustomize::files::Files;
 use crate::model::finding::{Finding, ids};
 use crate::model::name::and_more;
 use crate::model::object::Object;

@@ -13,6 +13,8 @@
 
 use std::collections::BTreeSet;
 
+use leeward_kustomize::files::Entry;
+
 use super::chart_inputs::is_chart;
 use super::folder_sync::{FolderSync, ManifestScope};
 use super::graph::IncludeGraph;
@@ -21,7 +23,6 @@ use super::manifest_file::{Content, ManifestFile, extension};
 use super::scan::TreeScan;
 use super::source_ignore::{Patterns, SourceIgnore, is_ignored_by_default};
 use super::{Controller, Root};
-use leeward_kustomize::files::Entry;
 use crate::model::argo::argo_sources;
 use crate::model::config;
 use crate::model::path::RepoPath;

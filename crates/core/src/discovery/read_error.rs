@@ -3,10 +3,10 @@
 use std::borrow::Cow;
 use std::sync::LazyLock;
 
+use leeward_kustomize::encoding;
 use regex::Regex;
 
 use crate::failure::{Failure, refused};
-use leeward_kustomize::encoding;
 use crate::model::path::RepoPath;
 use crate::model::yaml;
 

@@ -7,12 +7,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use leeward_kustomize::files::Files;
+use leeward_kustomize::{Cache, Options, Restrictor, encoding};
+
 use super::folder_sync::{FolderSync, ManifestScope};
 use super::graph::IncludeGraph;
 use super::kustomization::KUSTOMIZATION_FILE_NAMES;
 use super::{BuildSettings, PreparedBuild, documents, plain};
-use leeward_kustomize::files::Files;
-use leeward_kustomize::{Cache, Options, Restrictor, encoding};
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
 
@@ -181,7 +182,9 @@ impl<'a> ResourceIndex<'a> {
         let mut texts = Vec::new();
         for resource in &input.resources {
             if self.graph.kustomizations.contains_key(resource) {
-                if let Ok(built) = leeward_kustomize::build(files, resource.as_str(), &options, cache) {
+                if let Ok(built) =
+                    leeward_kustomize::build(files, resource.as_str(), &options, cache)
+                {
                     texts.push(built.text);
                     continue;
                 }

@@ -2,9 +2,10 @@
 
 use std::sync::Arc;
 
-use crate::failure::refused;
 use leeward_kustomize::files::{Entry, Files, follow};
 use leeward_kustomize::{BuildError, FILE_BYTES};
+
+use crate::failure::refused;
 use crate::model::path::RepoPath;
 
 /// The maximum number of links in one path, as on Linux.

@@ -3,9 +3,10 @@
 //! Applying a Restore erases the database. If no controller in Git deploys a plain folder, people may
 //! apply its files one at a time, so a Restore there does not count as deployed.
 
+use leeward_kustomize::files::Files;
+
 use super::Root;
 use super::rendering::{parse_objects, read_text};
-use leeward_kustomize::files::Files;
 use crate::model::object::RESTORE_KIND;
 use crate::model::path::RepoPath;
 

@@ -3,11 +3,12 @@
 
 use std::fmt;
 
+use leeward_kustomize::is_remote;
+use leeward_kustomize::restrict::Restrictor;
+
 use super::documents::is_non_empty;
 use super::manifest_file::extension;
 use crate::failure::{Failure, refused};
-use leeward_kustomize::is_remote;
-use leeward_kustomize::restrict::Restrictor;
 use crate::model::argo::argo_sources;
 use crate::model::declaration::Declaration;
 use crate::model::helm::Release;
@@ -55,7 +56,7 @@ pub struct Owner {
 
 impl Owner {
     /// Returns whether both owners have the same controller, kind, namespace and name.
-    pub fn is_same(&self, other: &Self) -> bool {
+    pub(crate) fn is_same(&self, other: &Self) -> bool {
         (&self.display_name, self.controller) == (&other.display_name, other.controller)
     }
 }
@@ -64,17 +65,15 @@ impl Owner {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Transform {
     /// The owner's field with the setting, such as `spec.ignoreDifferences[0]`.
-    pub field: String,
-    pub effect: TransformEffect,
+    pub(crate) field: String,
+    pub(crate) effect: TransformEffect,
 }
 
 /// How a transform can interfere with a recovery. Ordered from most to least severe.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum TransformEffect {
+pub(crate) enum TransformEffect {
     /// It can change, remove or ignore a cluster's `spec.backup`.
     BackupBlock,
-    /// It can rename clusters or Secrets.
-    Names,
     Other,
 }
 

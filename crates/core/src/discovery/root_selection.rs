@@ -35,7 +35,7 @@ impl IndexedTree<'_> {
     ///
     /// # Errors
     /// Fails when a file cannot be read.
-    pub fn discover(&self) -> anyhow::Result<RepoDiscovery> {
+    pub(crate) fn discover(&self) -> anyhow::Result<RepoDiscovery> {
         let RepoDiscovery {
             roots,
             unreadable_roots,
@@ -53,15 +53,6 @@ impl IndexedTree<'_> {
             findings,
             incidents: self.incidents.clone(),
         })
-    }
-
-    /// Returns every root that a controller deploys or that contains a cluster.
-    /// Unreadable roots are included, so that they do not look deleted.
-    ///
-    /// # Errors
-    /// Fails when a file cannot be read.
-    pub fn deployed_roots(&self) -> anyhow::Result<Vec<Root>> {
-        Ok(self.deployers()?.roots)
     }
 
     /// Returns the result of [`Self::deployed_roots`], and the paths of the roots that contain a

@@ -8,6 +8,8 @@ use std::cell::OnceCell;
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
+use leeward_kustomize::encoding;
+use leeward_kustomize::files::{Entry, Files};
 use memchr::memmem;
 
 use super::classify::{self, EVEREST_GROUP, EmbeddedCluster, Tool, helm_markers};
@@ -17,8 +19,6 @@ use super::read_error::{decode, is_template};
 use super::resolve::{PathKind, resolve};
 use super::script::{MAX_SOURCE_BYTES, Scripts};
 use crate::failure::Failure;
-use leeward_kustomize::encoding;
-use leeward_kustomize::files::{Entry, Files};
 use crate::model::object::{Object, PXC_KIND};
 use crate::model::path::RepoPath;
 

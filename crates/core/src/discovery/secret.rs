@@ -14,14 +14,15 @@ mod tree;
 use std::collections::{BTreeMap, BTreeSet};
 
 use leeward_kustomize::files::Entry;
+
 use crate::model::backup::Storage;
 use crate::model::cluster::ClusterId;
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
 use manifests::{CandidateObject, Manifests, SecretPurpose};
 use same_site::{SiteMap, SiteRelation, ancestors};
-pub use sealing::{Sealing, SealingController};
-pub use source::{SecretForm, SecretSource};
+pub(crate) use sealing::Sealing;
+pub(crate) use source::{SecretForm, SecretSource};
 pub use tree::SecretTree;
 
 /// The result of looking for a Secret in Git.
@@ -136,7 +137,7 @@ impl SecretSources {
     }
 
     /// Returns whether two clusters can run on one API server.
-    pub fn may_share_site(&self, cluster: &ClusterId, other: &ClusterId) -> bool {
+    pub(crate) fn may_share_site(&self, cluster: &ClusterId, other: &ClusterId) -> bool {
         self.sites.relate_clusters(cluster, other) != SiteRelation::Different
     }
 

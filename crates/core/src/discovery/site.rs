@@ -44,7 +44,7 @@ impl Site {
 
     /// Returns the site that an owner on this site deploys to.
     #[must_use]
-    pub fn destination_of(&self, owner: &Owner) -> Self {
+    pub(crate) fn destination_of(&self, owner: &Owner) -> Self {
         let Some(name) = remote_destination(&owner.manifest) else {
             return self.clone();
         };
@@ -67,14 +67,14 @@ impl Site {
 impl Owner {
     /// Returns whether the owner deploys to a Kubernetes cluster other than the one that its
     /// controller runs in.
-    pub fn deploys_remotely(&self) -> bool {
+    pub(crate) fn deploys_remotely(&self) -> bool {
         deploys_remotely(&self.manifest)
     }
 }
 
 /// Returns whether a Kustomization, `HelmRelease` or Application deploys to a Kubernetes cluster
 /// other than the one that it is in.
-pub fn deploys_remotely(manifest: &serde_json::Value) -> bool {
+pub(crate) fn deploys_remotely(manifest: &serde_json::Value) -> bool {
     remote_destination(manifest).is_some()
 }
 

@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 
 use ignore::Match;
 use ignore::gitignore::{Gitignore, GitignoreBuilder};
+use leeward_kustomize::files::Entry;
 
 use super::scan::TreeScan;
 use super::{Owner, documents};
-use leeward_kustomize::files::Entry;
 use crate::model::path::RepoPath;
 
 /// The default exclusions that can match a YAML file (`sourceignore` in fluxcd/pkg).

@@ -15,10 +15,11 @@ mod unreadable;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::*;
-use crate::failure::{FailureKind, hint_of, kind_of};
 use leeward_kustomize::files::{Memory, ReadError};
 use leeward_kustomize::restrict::Restrictor;
+
+use super::*;
+use crate::failure::{FailureKind, hint_of, kind_of};
 use crate::model::path::RepoPath;
 
 const CLUSTER: &str =

@@ -7,6 +7,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use leeward_kustomize::encoding;
+use leeward_kustomize::files::{Entry, Files};
+use leeward_kustomize::restrict::Restrictor;
+
 use super::folder_sync::FolderSync;
 use super::graph::IncludeGraph;
 use super::helm::{self, AssumedNames, HelmErrors, HelmInputs, ManagedRelease};
@@ -21,9 +25,6 @@ use super::{
     Controller, IncidentFile, LiveApplications, Root, find_incident_files, kustomization, plain,
 };
 use crate::failure::{Failure, refused};
-use leeward_kustomize::encoding;
-use leeward_kustomize::files::{Entry, Files};
-use leeward_kustomize::restrict::Restrictor;
 use crate::model::config::{CONFIG_FILE_NAMES, Config, HelmValuesEntry, LoadRestrictor};
 use crate::model::declared_sources::DeclaredSources;
 use crate::model::path::RepoPath;

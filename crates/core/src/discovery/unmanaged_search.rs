@@ -4,6 +4,8 @@
 
 use std::collections::BTreeSet;
 
+use leeward_kustomize::Cache;
+
 use super::classify::helm_markers::{PXC_CHART, installs_chart};
 use super::classify::{Tool, defines_cluster, defines_everest_cluster};
 use super::rendering::{ResourceIndex, UNAPPLIED_PATCHES, parse_objects, read_text};
@@ -11,7 +13,6 @@ use super::scan::ClusterFile;
 use super::script::is_literal;
 use super::unmanaged::{ClusterOrigin, UnmanagedCluster, qualified_name};
 use super::{IndexedTree, Root, helm};
-use leeward_kustomize::Cache;
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
 

@@ -5,13 +5,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use leeward_kustomize::files::Files;
+
 use super::Deployers;
 use super::config_objects::common_depth;
 use super::kustomization::{self, Kustomization};
 use super::manifest_file::{Content, ManifestFile};
 use super::resolve::read_build_input;
 use super::scan::has_yaml_or_json_name;
-use leeward_kustomize::files::Files;
 use crate::model::name::and_more;
 use crate::model::path::RepoPath;
 

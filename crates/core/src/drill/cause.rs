@@ -9,7 +9,7 @@ use crate::suggestion::Hint;
 const MAX_MESSAGE_CHARS: usize = 700;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum DrillCause {
+pub(crate) enum DrillCause {
     NoBackup,
     BackupDamaged,
     BinlogsBroken,
@@ -26,7 +26,7 @@ pub enum DrillCause {
     Timeout,
 }
 
-impl_as_str! { DrillCause:
+impl_as_str! { pub(crate) DrillCause:
     NoBackup "no-backup", BackupDamaged "backup-damaged", BinlogsBroken "binlogs-broken",
     StorageUnreadable "storage-unreadable", Unsupported "unsupported",
     SecretMissing "secret-missing", ObjectRejected "object-rejected",
@@ -38,7 +38,7 @@ impl_as_str! { DrillCause:
 impl DrillCause {
     /// Creates a failure with this cause. `hint` must be advice, not a command, because the failure
     /// is stored and later read on machines with other kubeconfig contexts.
-    pub fn failure(
+    pub(crate) fn failure(
         self,
         fault: Fault,
         message: impl AsRef<str>,

@@ -26,13 +26,14 @@ mod source;
 #[cfg(test)]
 mod tests;
 
-pub use cause::DrillCause;
+pub(crate) use cause::DrillCause;
 pub use check_job::build_check_job;
 pub use decision::{Action, Step, decide};
 pub use diagnosis::{BackupAfterFailure, diagnose_restore};
 pub use dry_run::{DeclaredSource, hide_in_restore};
 pub use objects::{DrillObjects, Removal};
 pub use operator::install_operator_command;
-pub use plan::{BackupEvidence, DrillPlan, Expectation};
+pub(crate) use plan::Expectation;
+pub use plan::{BackupEvidence, DrillPlan};
 pub use queue::Queue;
 pub use source::{DrillSource, supports_drills};

@@ -82,7 +82,7 @@ impl DrillObjects {
         find(&self.clusters, NAME)
     }
 
-    pub fn restore(&self) -> Option<&Value> {
+    pub(crate) fn restore(&self) -> Option<&Value> {
         find(&self.restores, NAME)
     }
 
@@ -101,7 +101,7 @@ impl DrillObjects {
     }
 
     /// Returns the database pod and the pods of the drill's Jobs, oldest first.
-    pub fn drill_pods(&self) -> Vec<PodState> {
+    pub(crate) fn drill_pods(&self) -> Vec<PodState> {
         let mut pods: Vec<PodState> = self
             .pods
             .iter()

@@ -14,9 +14,9 @@ use crate::model::drill::{DrillFailure, Fault};
 use crate::model::drill_settings::DrillSettings;
 use crate::model::json_fields::{items, non_empty};
 use crate::model::observed::{BackupObject, ClusterState};
+use crate::model::raw_url::RawUrl;
 use crate::model::version::Version;
 use crate::render::copy::RestoreOptions;
-use crate::model::raw_url::RawUrl;
 
 /// From this `crVersion` on, a restore resets the system passwords to those of the copy.
 const RESETS_PASSWORDS: u32 = 18;
@@ -249,7 +249,9 @@ fn relocate(storage: &mut Storage, namespace: &str, settings: &DrillSettings) {
     {
         let parts = RawUrl::new(url);
         let authority = parts.authority();
-        let port_length = authority.find(':').map_or(0, |colon| authority.len() - colon);
+        let port_length = authority
+            .find(':')
+            .map_or(0, |colon| authority.len() - colon);
         let host_end = parts.without_path().len() - port_length;
         let (until_host, rest) = url.split_at(host_end);
         storage.value["s3"]["endpointUrl"] = json!(format!("{until_host}.{namespace}.svc{rest}"));

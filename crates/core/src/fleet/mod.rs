@@ -9,6 +9,8 @@ mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use evidence::{BetterMatch, ClusterFingerprint, IdentityEvidence};
+
 use crate::discovery::Root;
 use crate::failure::{Failure, refused};
 use crate::model::cluster::{Cluster, ClusterId};
@@ -18,7 +20,6 @@ use crate::model::live::ReadResult;
 use crate::model::object::{Object, ObjectId};
 use crate::model::observed::ClusterState;
 use crate::suggestion::{Flag, Hint};
-use evidence::{BetterMatch, ClusterFingerprint, IdentityEvidence};
 
 /// All clusters that one revision of a repository deploys.
 #[derive(Debug, Default)]
@@ -120,11 +121,6 @@ impl Fleet {
         self.is_incomplete = true;
     }
 
-    /// Returns whether a root could not be built.
-    pub fn is_incomplete(&self) -> bool {
-        self.is_incomplete
-    }
-
     /// Returns the servers of a cluster's storages, as `host:port`.
     pub fn storage_endpoints(&self, id: &ClusterId) -> BTreeSet<String> {
         let locations = self
@@ -151,7 +147,10 @@ impl Fleet {
 
     /// Returns the known clusters of other roots that have, or may have, the same namespace and
     /// name.
-    pub fn name_clashes<'a>(&'a self, id: &'a ClusterId) -> impl Iterator<Item = &'a ClusterId> {
+    pub(crate) fn name_clashes<'a>(
+        &'a self,
+        id: &'a ClusterId,
+    ) -> impl Iterator<Item = &'a ClusterId> {
         self.clusters_with_same_name(id).map(|(other, _)| other)
     }
 

@@ -19,12 +19,12 @@ pub enum IntegrityVerdict {
 
 /// The conclusions from the results for all backups of a cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Assessment {
-    pub verdict: IntegrityVerdict,
+pub(crate) struct Assessment {
+    pub(crate) verdict: IntegrityVerdict,
     /// The index of the backup to restore.
-    pub best: Option<usize>,
+    pub(crate) best: Option<usize>,
     /// Whether only a new full backup makes the cluster's current data restorable.
-    pub needs_full_backup: bool,
+    pub(crate) needs_full_backup: bool,
 }
 
 impl IntegrityVerdict {
@@ -41,7 +41,7 @@ impl IntegrityVerdict {
 impl Assessment {
     /// Takes the backups of one cluster, oldest first. If the cluster `has_newer_backup` than these,
     /// they say nothing about its current data.
-    pub fn from_backups(backups: &[&Restorability], has_newer_backup: bool) -> Self {
+    pub(crate) fn from_backups(backups: &[&Restorability], has_newer_backup: bool) -> Self {
         let best = best_backup(backups.iter().copied().enumerate(), |(_, backup)| backup);
         // Check only the binlogs of the best backup. A gap that only older backups have does not
         // keep the current data from being restored, so it is no failure.

@@ -81,16 +81,9 @@ impl ChunkDownload<'_> {
 impl<'a> Audit<'a> {
     /// Checks everything except the content of the chunks. `read` returns a small object, given the
     /// limit for its size.
+    ///
+    /// `versions` are those of the cluster that would restore the backup.
     pub fn new(
-        backup: &StoredBackup<'a>,
-        depth: Depth,
-        read: impl Fn(&StoredObject, usize) -> Result<Vec<u8>, RequestError>,
-    ) -> Result<Self, RequestError> {
-        Self::for_versions(backup, depth, RestoreVersions::default(), read)
-    }
-
-    /// Like [`Self::new`], for a restore by a cluster with these `versions`.
-    pub fn for_versions(
         backup: &StoredBackup<'a>,
         depth: Depth,
         versions: RestoreVersions,
@@ -506,7 +499,7 @@ mod tests {
 
         let backup = StoredBackup::from_listing("full", &objects);
         let read = |_: &StoredObject, _| Ok(manifest_lines.concat().into_bytes());
-        let audit = Audit::new(&backup, Depth::Quick, read).unwrap();
+        let audit = Audit::new(&backup, Depth::Quick, RestoreVersions::default(), read).unwrap();
         audit.finish(Vec::new())
     }
 
@@ -539,7 +532,9 @@ mod tests {
                 modified_at: None,
             }];
             let backup = StoredBackup::from_listing("full", &objects);
-            let audit = Audit::new(&backup, Depth::Deep, |_, _| Ok(Vec::new()));
+            let audit = Audit::new(&backup, Depth::Deep, RestoreVersions::default(), |_, _| {
+                Ok(Vec::new())
+            });
             audit.unwrap().finish(Vec::new())
         };
 

@@ -25,12 +25,12 @@ pub struct CheckedBackup {
 
 /// A gap in the binlogs, with the place where it was found.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct LocatedGap<'a> {
+pub(crate) struct LocatedGap<'a> {
     /// The Backup that the gap follows.
-    pub backup: &'a str,
+    pub(crate) backup: &'a str,
     /// The storage with the binlogs.
-    pub storage: &'a str,
-    pub gap: &'a Gap,
+    pub(crate) storage: &'a str,
+    pub(crate) gap: &'a Gap,
 }
 
 impl FromIterator<CheckedBackup> for CheckedBackups {
@@ -40,7 +40,7 @@ impl FromIterator<CheckedBackup> for CheckedBackups {
 }
 
 impl CheckedBackups {
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
@@ -71,7 +71,7 @@ impl CheckedBackups {
     }
 
     /// Returns the gaps that no other location fills, oldest first.
-    pub fn gaps(&self) -> Vec<LocatedGap<'_>> {
+    pub(crate) fn gaps(&self) -> Vec<LocatedGap<'_>> {
         let gaps = Timeline::from_backups(self.iter()).gaps;
         gaps.iter().filter_map(|gap| self.locate(gap)).collect()
     }
@@ -93,7 +93,7 @@ impl CheckedBackups {
     /// shows that the reported time cannot be reached.
     ///
     /// The operator takes that time from the newest binlog, and does not look for gaps before it.
-    pub fn unchecked_restorable_time(&self, backup: &BackupObject) -> Option<Timestamp> {
+    pub(crate) fn unchecked_restorable_time(&self, backup: &BackupObject) -> Option<Timestamp> {
         let reported = backup.latest_restorable_time?;
         let own_result = self.get(&backup.meta.name);
         // The reported time does not apply if the operator refuses point-in-time recovery, or if
@@ -121,7 +121,7 @@ impl CheckedBackups {
     }
 
     /// Returns the free text of all results, for redacting it in place.
-    pub fn texts_mut(&mut self) -> Vec<&mut String> {
+    pub(crate) fn texts_mut(&mut self) -> Vec<&mut String> {
         let mut texts = Vec::new();
         for CheckedBackup { restorability, .. } in &mut self.0 {
             match &mut restorability.data {

@@ -43,11 +43,11 @@ pub struct BackupContents {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Damage {
     /// The kind of damage.
-    pub kind: DamageKind,
+    pub(crate) kind: DamageKind,
     /// The number of chunks or files with this damage.
-    pub count: u64,
+    pub(crate) count: u64,
     /// The first case, as a sentence.
-    pub example: String,
+    pub(crate) example: String,
 }
 
 /// A kind of damage to a backup.
@@ -55,7 +55,7 @@ pub struct Damage {
     Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
 )]
 #[serde(rename_all = "kebab-case")]
-pub enum DamageKind {
+pub(crate) enum DamageKind {
     /// The backup's folder has no chunks.
     NoData,
     /// The `.md5` manifest does not exist. The upload did not finish, or a deletion has begun.

@@ -105,7 +105,7 @@ impl ObjectLifetime {
     }
 
     /// Returns the whole days that an object lasts, or `None` if no rule deletes it.
-    pub fn days(&self, written: Timestamp) -> Option<u32> {
+    pub(crate) fn days(&self, written: Timestamp) -> Option<u32> {
         days_until_first(&self.expirations, written)
     }
 
@@ -115,7 +115,7 @@ impl ObjectLifetime {
     }
 
     /// Returns the earliest time at which an object is deleted.
-    pub fn expiry(&self, written: Timestamp) -> Option<Timestamp> {
+    pub(crate) fn expiry(&self, written: Timestamp) -> Option<Timestamp> {
         expiry_after_days(self.days(written)?, written)
     }
 }

@@ -41,17 +41,21 @@ mod unchecked;
 mod upload_times;
 mod versions;
 
-pub use assessment::{Assessment, IntegrityVerdict};
+pub(crate) use assessment::Assessment;
+pub use assessment::IntegrityVerdict;
 pub use audit::{Audit, ChunkDownload, Depth, DownloadResult};
 pub use binlog::{
     BINLOG_TAIL_BYTES, Binlog, MAX_GTID_SET_BYTES, StoredBinlog, binlog_key_prefix,
     binlog_start_time, gtid_cache_key, last_collector_write, last_event_time, list_binlogs,
 };
-pub use checked_backups::{CheckedBackup, CheckedBackups, LocatedGap};
+pub(crate) use checked_backups::LocatedGap;
+pub use checked_backups::{CheckedBackup, CheckedBackups};
 pub use chunk::{ChunkVerifier, VerifiedChunk};
-pub use completeness::{BackupContents, Completeness, Damage, DamageKind, DeletedObjects};
+pub(crate) use completeness::{BackupContents, Damage, DamageKind};
+pub use completeness::{Completeness, DeletedObjects};
 pub use compression::MAX_METADATA_BYTES;
-pub use continuity::{Continuity, Gap, Replay};
+pub use continuity::Continuity;
+pub(crate) use continuity::{Gap, Replay};
 pub(crate) use expiration::expiry_after_days;
 pub use expiration::{Expiration, ExpirationRule, Expirations, LifecycleAction, ObjectLifetime};
 pub use folder::{FolderContents, cluster_in_name, enclosing_backup};
@@ -62,7 +66,7 @@ pub use obstacle::ReplayObstacle;
 pub use pairing::{FoundBackup, FoundCluster, PairedBinlogs, pair_with_binlogs};
 pub use recoverer::{BinlogComparison, Recoverer};
 pub use restorability::{BinlogCheck, Restorability};
-pub use timeline::{RestorableRange, Timeline, best_backup};
+pub(crate) use timeline::{RestorableRange, Timeline, best_backup};
 pub use unchecked::Unchecked;
 pub use upload_times::UploadTimes;
 pub(crate) use versions::parse_operator_image;

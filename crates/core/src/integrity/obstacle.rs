@@ -23,7 +23,7 @@ pub enum ReplayObstacle {
 
 impl ReplayObstacle {
     /// Returns the change that the cluster needs, or `None` if a new full backup is the remedy.
-    pub fn required_upgrade(self) -> Option<&'static str> {
+    pub(crate) fn required_upgrade(self) -> Option<&'static str> {
         match self {
             Self::ReplaySkipped => Some("raise `spec.crVersion` to 1.18.0 or newer"),
             Self::DiscardedTransactions => {

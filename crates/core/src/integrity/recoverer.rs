@@ -491,9 +491,9 @@ mod tests {
             (200, "U:41-50"),
         ];
         let with = |version| {
- let recoverer = Recoverer::of_version(Version::parse(version).unwrap());
- compare(recoverer, "U:1-15", &binlogs)
-};
+            let recoverer = Recoverer::of_version(Version::parse(version).unwrap());
+            compare(recoverer, "U:1-15", &binlogs)
+        };
 
         assert!(
             matches!(with("1.20.0"), Continuity::Continuous(replay) if replay.transactions == 35)

@@ -106,13 +106,13 @@ impl Restorability {
     }
 
     /// Returns the comparison with the location that the collector writes to.
-    pub fn active_binlogs(&self) -> Option<&BinlogCheck> {
+    pub(crate) fn active_binlogs(&self) -> Option<&BinlogCheck> {
         self.binlogs.iter().find(|check| check.active)
     }
 
     /// Explains why the binlogs that are being collected cannot bring this backup up to the
     /// present. Only a new full backup fixes that.
-    pub fn binlog_break(&self) -> Option<String> {
+    pub(crate) fn binlog_break(&self) -> Option<String> {
         let active = self.active_binlogs()?;
         if active.continuity.is_broken() {
             return Some(active.describe());
@@ -122,7 +122,7 @@ impl Restorability {
 
     /// Returns the binlogs that are being collected, if only an upgrade of the cluster lets a
     /// restore replay them.
-    pub fn binlogs_needing_upgrade(&self) -> Option<&BinlogCheck> {
+    pub(crate) fn binlogs_needing_upgrade(&self) -> Option<&BinlogCheck> {
         self.active_binlogs()
             .filter(|check| check.continuity.required_upgrade().is_some())
     }
@@ -162,7 +162,7 @@ impl Restorability {
 
     /// Explains why the latest transactions may be in no binlog: the collector has stopped, or the
     /// binlogs do not reach the backup, which is normal only until the next upload.
-    pub fn missing_upload(&self) -> Option<Unchecked> {
+    pub(crate) fn missing_upload(&self) -> Option<Unchecked> {
         let active = self.active_binlogs()?;
         let message = match active.describe_stopped_collector() {
             Some(message) => message,
@@ -232,7 +232,7 @@ impl Restorability {
 
     /// Returns the latest time that a restore is known to reach. If the binlogs have a gap, the
     /// restore has to name this time instead of `latest`.
-    pub fn restorable_until(&self) -> Option<Timestamp> {
+    pub(crate) fn restorable_until(&self) -> Option<Timestamp> {
         match self.longest_replay() {
             Some((_, until)) => Some(until),
             None => self.finished_at.filter(|_| self.is_complete()),
@@ -244,7 +244,7 @@ pub(super) const PITR_REFUSED: &str =
     "the operator has seen a gap in the binlogs and marked the backup as `pitr-not-ready`";
 
 impl BinlogCheck {
-    pub fn describe(&self) -> String {
+    pub(crate) fn describe(&self) -> String {
         let text = format!("the binlogs on `{}` {}", self.storage, self.continuity);
         match self
             .continuity
@@ -256,7 +256,7 @@ impl BinlogCheck {
         }
     }
 
-    pub fn describe_stopped_collector(&self) -> Option<String> {
+    pub(crate) fn describe_stopped_collector(&self) -> Option<String> {
         Some(format!(
             "the binlog collector has written nothing to `{}` since {}, so later transactions cannot be restored",
             self.storage, self.collector_stopped_at?

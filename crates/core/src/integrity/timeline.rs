@@ -15,28 +15,28 @@ use crate::model::live::ErrorReason;
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Timeline {
     /// The ranges, oldest first. They can overlap, but none contains another.
-    pub ranges: Vec<RestorableRange>,
+    pub(crate) ranges: Vec<RestorableRange>,
     /// The gaps in the binlogs that no other location fills, oldest first.
-    pub gaps: Vec<Gap>,
+    pub(crate) gaps: Vec<Gap>,
 }
 
 /// A period in which a restore to any time has every transaction. That holds only for these
 /// backups together with these binlogs.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct RestorableRange {
+pub(crate) struct RestorableRange {
     /// The end of the oldest backup of the range.
-    pub from: Timestamp,
+    pub(crate) from: Timestamp,
     /// The end of the range. It equals `from` if no binlogs follow the backup.
-    pub until: Timestamp,
+    pub(crate) until: Timestamp,
     /// The backups that reach `until`. A restore needs one that finished before its target time.
-    pub backups: Vec<String>,
+    pub(crate) backups: Vec<String>,
     /// The storage with the binlogs to replay; null if there are none.
-    pub binlog_storage: Option<String>,
+    pub(crate) binlog_storage: Option<String>,
 }
 
 impl Timeline {
     /// Takes the backups of one cluster with their names.
-    pub fn from_backups<'a>(
+    pub(crate) fn from_backups<'a>(
         backups: impl IntoIterator<Item = (&'a str, &'a Restorability)>,
     ) -> Self {
         let backups: Vec<(&str, &Restorability)> = backups.into_iter().collect();
@@ -98,7 +98,7 @@ fn collect_gaps(backups: &[(&str, &Restorability)]) -> Vec<Gap> {
 
 impl Restorability {
     /// Returns whether this backup restores a time after `gap` without crossing it.
-    pub fn closes(&self, gap: &Gap) -> bool {
+    pub(crate) fn closes(&self, gap: &Gap) -> bool {
         // Also require that the gap does not follow this backup. Comparing the times is not enough,
         // because a backup finishes some time after its last transaction.
         self.restorable_until() >= Some(gap.to)
@@ -124,7 +124,7 @@ impl Restorability {
 /// A backup whose storage could not be read, or that is not known to be full, gives way to any that is
 /// known to be complete. One that leeward did not try to read, such as a backup on a volume, counts by
 /// its time.
-pub fn best_backup<T>(
+pub(crate) fn best_backup<T>(
     backups: impl IntoIterator<Item = T>,
     restorability: impl Fn(&T) -> &Restorability,
 ) -> Option<T> {

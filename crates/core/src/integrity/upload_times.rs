@@ -38,7 +38,7 @@ impl UploadTimes {
     }
 
     /// Returns the start of the oldest binlog that can have a transaction from after `time`.
-    pub fn oldest_start_reaching(&self, time: Timestamp) -> Option<Timestamp> {
+    pub(crate) fn oldest_start_reaching(&self, time: Timestamp) -> Option<Timestamp> {
         let first_hour = (time.as_second() - CLOCK_MARGIN.as_secs()) / SECONDS_PER_HOUR;
         self.0.range(first_hour..).map(|(_, start)| *start).min()
     }

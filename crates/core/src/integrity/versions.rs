@@ -48,7 +48,7 @@ impl RestoreVersions {
 
     /// Returns whether the operator is newer than the newest one that leeward knows. It is at least as
     /// new as `crVersion`.
-    pub fn is_newer_than_known(self) -> bool {
+    pub(crate) fn is_newer_than_known(self) -> bool {
         self.operator.or(self.cr_version).is_some_and(|version| {
             (version.major, version.minor) > (NEWEST_KNOWN.major, NEWEST_KNOWN.minor)
         })

@@ -15,5 +15,5 @@ pub use old_key::{check_backups, check_collector, check_restores, list_restore_s
 pub use other_cluster::{OtherCluster, SecretReach};
 pub use scoped_cluster::{ScopedCluster, list_secrets};
 pub use server_key::{ProposedKeyState, list_removable, rotation_digest};
-pub use sharing::{SecretReader, SecretRef, find_groups};
+pub use sharing::{SecretRef, find_groups};
 pub use target_secret::TargetSecret;

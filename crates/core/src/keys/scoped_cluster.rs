@@ -15,7 +15,7 @@ pub struct ScopedCluster {
 
 impl ScopedCluster {
     /// Returns whether the cluster's binlog collector uses the key.
-    pub fn has_collector(&self) -> bool {
+    pub(crate) fn has_collector(&self) -> bool {
         self.storages
             .iter()
             .any(|storage| self.cluster.backup.active_pitr_storage() == Some(storage.name.as_str()))

@@ -15,8 +15,8 @@ use crate::model::cluster::{Cluster, ClusterId};
 /// A Secret as one cluster reads it.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct SecretRef {
-    pub cluster: ClusterId,
-    pub name: String,
+    pub(crate) cluster: ClusterId,
+    pub(crate) name: String,
 }
 
 /// A storage that reads a Secret.

@@ -7,18 +7,18 @@ use crate::model::incident::Stage::{Cleanup, Failback, Protect, Resume};
 /// The cluster's current backup settings, as far as a cleanup depends on them. They include the
 /// changes of later incidents.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct CleanupFacts {
+pub(crate) struct CleanupFacts {
     /// Whether a schedule writes to a storage that the incident set out to leave.
-    pub uses_original_storage: bool,
+    pub(crate) uses_original_storage: bool,
     /// Whether a schedule writes to the incident's target.
-    pub uses_target: bool,
+    pub(crate) uses_target: bool,
     /// Whether the incident redirects the binlogs, but point-in-time recovery (PITR) is off.
-    pub are_redirected_binlogs_off: bool,
+    pub(crate) are_redirected_binlogs_off: bool,
 }
 
 /// A step that ends a temporary setting, which a cleanup would otherwise make permanent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum StepBeforeCleanup {
+pub(crate) enum StepBeforeCleanup {
     /// Propose stage resume, which turns PITR on again.
     ResumePitr,
     /// Propose stage resume, which moves the schedules of a planned move.
@@ -35,7 +35,10 @@ pub enum StepBeforeCleanup {
 ///
 /// This allows more than [`super::next_step`] suggests: after a failover, the user may keep the
 /// backups on the new storage instead of failing back.
-pub fn step_before_cleanup(state: IncidentState, facts: CleanupFacts) -> Option<StepBeforeCleanup> {
+pub(crate) fn step_before_cleanup(
+    state: IncidentState,
+    facts: CleanupFacts,
+) -> Option<StepBeforeCleanup> {
     match (state.stage, state.action) {
         (Protect | Resume, Failover | Rotate | Repair) => facts
             .are_redirected_binlogs_off

@@ -18,8 +18,9 @@ mod state;
 pub(crate) mod tests;
 
 pub use chain::{BufferLinks, first_in_chain, incident_to_undo, shared_incident_to_undo};
-pub use cleanup::{CleanupFacts, StepBeforeCleanup, step_before_cleanup};
-pub use state::{IncidentState, StageNumber};
+pub(crate) use cleanup::{CleanupFacts, StepBeforeCleanup, step_before_cleanup};
+pub use state::IncidentState;
+pub(crate) use state::StageNumber;
 
 use crate::model::incident::Action::{Buffer, Failover, Move, Repair, Rotate};
 use crate::model::incident::Incident;
@@ -58,7 +59,7 @@ pub enum BackupEvidence {
 
 /// The step that takes an incident forward.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum NextStep {
+pub(crate) enum NextStep {
     /// Preview the proposal and merge it.
     Review,
     /// Take a test backup now, because stage resume or a gap in the binlogs is waiting for one.
@@ -106,7 +107,7 @@ pub enum FailbackCondition {
     OldSettingsWork,
 }
 
-pub fn next_step(state: IncidentState, rollout: Rollout) -> NextStep {
+pub(crate) fn next_step(state: IncidentState, rollout: Rollout) -> NextStep {
     match rollout {
         Rollout::Proposed => NextStep::Review,
         Rollout::Merged(evidence) => step_after_merge(state, evidence),

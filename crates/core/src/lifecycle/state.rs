@@ -10,14 +10,14 @@ use crate::model::incident::Stage::{self, Cleanup, Failback, Protect, Resume};
 /// The parts of an incident that decide its next step, for one cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct IncidentState {
-    pub action: Action,
-    pub stage: Stage,
+    pub(crate) action: Action,
+    pub(crate) stage: Stage,
     /// Whether point-in-time recovery (PITR) was on before the incident and is off at this stage.
-    pub is_pitr_paused: bool,
+    pub(crate) is_pitr_paused: bool,
     /// Whether a failback has returned the schedules, but the binlogs still go to the target.
-    pub binlogs_remain_on_target: bool,
+    pub(crate) binlogs_remain_on_target: bool,
     /// Whether this stage may leave a gap in the binlogs, which only a new full backup closes.
-    pub needs_full_backup: bool,
+    pub(crate) needs_full_backup: bool,
 }
 
 impl IncidentState {
@@ -39,14 +39,14 @@ impl IncidentState {
     }
 
     /// Returns the state that stage protect was planned to produce, whatever has changed since.
-    pub fn as_first_planned(incident: &Incident) -> Self {
+    pub(crate) fn as_first_planned(incident: &Incident) -> Self {
         // Of the actions, only a buffer depends on this setting, and a buffer always turns PITR off.
         let is_pitr_enabled = false;
         Self::at_stage(incident, Protect, is_pitr_enabled)
     }
 
     /// Returns the state that the incident has at `stage`.
-    pub fn at_stage(incident: &Incident, stage: Stage, is_pitr_enabled: bool) -> Self {
+    pub(crate) fn at_stage(incident: &Incident, stage: Stage, is_pitr_enabled: bool) -> Self {
         let is_pitr_paused = match (stage, incident.action) {
             // Binlogs wait until a backup has tested their new storage, Secret or settings.
             (Protect, Failover | Rotate | Repair) => incident.redirects_binlogs(),
@@ -72,7 +72,7 @@ impl IncidentState {
 
     /// Returns whether a failback has returned the schedules, and a second one has to return the
     /// binlogs.
-    pub fn has_binlogs_to_return(self) -> bool {
+    pub(crate) fn has_binlogs_to_return(self) -> bool {
         self.stage == Failback && (self.is_pitr_paused || self.binlogs_remain_on_target)
     }
 
@@ -96,8 +96,8 @@ impl IncidentState {
 /// `[step, total]`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct StageNumber {
-    pub step: u8,
-    pub total: u8,
+    pub(crate) step: u8,
+    pub(crate) total: u8,
 }
 
 impl Serialize for StageNumber {

@@ -32,4 +32,4 @@ impl Action {
     }
 }
 
-impl_as_str!(Action: Failover "failover", Buffer "buffer", Rotate "rotate", Move "move", Repair "repair");
+impl_as_str!(pub Action: Failover "failover", Buffer "buffer", Rotate "rotate", Move "move", Repair "repair");

@@ -124,7 +124,7 @@ pub(crate) fn find_source<'a>(sources: &'a [FolderSource], root: &str) -> Option
 
 /// Returns an Application's sources, each with its field path. With a source hydrator, this is the
 /// dry source.
-pub fn argo_sources(spec: &Value) -> Vec<(String, &Value)> {
+pub(crate) fn argo_sources(spec: &Value) -> Vec<(String, &Value)> {
     if let Some(dry_source) = spec.pointer("/sourceHydrator/drySource") {
         return vec![("spec.sourceHydrator.drySource".to_owned(), dry_source)];
     }

@@ -12,11 +12,11 @@ use serde_json::Value;
 
 use super::location::{canonical_endpoint, canonical_endpoint_in_region};
 use super::placeholder::{has_placeholder, split_first_folder};
+use super::raw_url::RawUrl;
 use super::storage_annotation::EXPIRY_ANNOTATION;
 use super::substitution::{has_ciphertext, has_variable_or_placeholder};
 use crate::failure::{Failure, refused};
 use crate::model::json_fields::non_empty;
-use super::raw_url::RawUrl;
 
 /// How long a binlog collector may take to start.
 pub(crate) const COLLECTOR_GRACE_PERIOD: SignedDuration = SignedDuration::from_mins(5);
@@ -186,7 +186,7 @@ impl PitrSpec {
     /// Returns whether PITR is enabled with `resources` that set neither a memory request nor a
     /// memory limit. This makes the operator panic, unless `resources` is empty
     /// (docs/internals/operator.md 1).
-    pub fn lacks_memory(&self) -> bool {
+    pub(crate) fn lacks_memory(&self) -> bool {
         let resource_names: Vec<&str> = ["requests", "limits"]
             .into_iter()
             .filter_map(|section| self.value["resources"][section].as_object())
@@ -215,7 +215,7 @@ impl Storage {
     }
 
     /// Returns whether this storage writes to volumes, and a Backup's `destination` is one.
-    pub fn is_own_volume(&self, destination: &str) -> bool {
+    pub(crate) fn is_own_volume(&self, destination: &str) -> bool {
         self.is_volume() && destination.starts_with("pvc/")
     }
 
@@ -312,7 +312,7 @@ impl Storage {
     }
 
     /// Returns `endpoint/bucket/prefix` or `endpoint/container/prefix`, or `None` for a volume.
-    pub fn location(&self) -> Option<String> {
+    pub(crate) fn location(&self) -> Option<String> {
         let (bucket, prefix) = self.bucket_and_prefix();
         let slash = if prefix.is_empty() { "" } else { "/" };
         (!bucket.is_empty()).then(|| format!("{}/{bucket}{slash}{prefix}", self.endpoint()))
@@ -338,7 +338,7 @@ impl Storage {
 
     /// Returns [`Self::location`], unless it has ciphertext, a placeholder, or a Flux variable whose
     /// value is not in Git.
-    pub fn resolved_location(&self) -> Option<String> {
+    pub(crate) fn resolved_location(&self) -> Option<String> {
         let settings = &self.value[self.kind()];
         let mut fields = ["endpointUrl", "bucket", "container", "prefix"].into_iter();
         let is_encrypted = fields.any(|field| has_ciphertext(&settings[field]));

@@ -17,7 +17,7 @@ use super::placement::Placement;
 use crate::failure::Failure;
 
 /// The JSON pointer to the backup settings of a cluster object.
-pub const BACKUP_POINTER: &str = "/spec/backup";
+pub(crate) const BACKUP_POINTER: &str = "/spec/backup";
 
 /// The document in Git that holds a cluster's backup settings. Callers must not assume that it is
 /// the cluster object.
@@ -175,7 +175,7 @@ impl BackupSource {
     }
 
     /// Returns the backup settings that result from `document`, a version of [`Self::object`].
-    pub fn read_settings(&self, document: &Value) -> Result<Value, Failure> {
+    pub(crate) fn read_settings(&self, document: &Value) -> Result<Value, Failure> {
         match self.release() {
             None => Ok(document["spec"]["backup"].clone()),
             Some(release) => {
@@ -186,7 +186,7 @@ impl BackupSource {
     }
 
     /// Returns `document` in the form in which [`Self::json_pointer`] applies to it.
-    pub fn expand(&self, document: &Value) -> Result<Value, Failure> {
+    pub(crate) fn expand(&self, document: &Value) -> Result<Value, Failure> {
         match self.location() {
             None => Ok(document.clone()),
             Some(location) => location.expand(document),
@@ -194,7 +194,7 @@ impl BackupSource {
     }
 
     /// Sets the backup settings in `document` to null, so that the rest can be compared.
-    pub fn clear_settings(&self, document: &mut Value) {
+    pub(crate) fn clear_settings(&self, document: &mut Value) {
         if let Ok(expanded) = self.expand(document) {
             *document = expanded;
         }
@@ -220,7 +220,7 @@ impl BackupSource {
 
     /// Returns whether the schedules come from a lower layer of Helm values. Helm replaces a list as
     /// a whole, so a change to one schedule has to copy all of them.
-    pub fn inherits_schedules(&self) -> bool {
+    pub(crate) fn inherits_schedules(&self) -> bool {
         self.values().is_some_and(|values| {
             let written = values.release.location.read(&values.document);
             written.is_ok_and(|written| written["backup"]["schedule"].is_null())
@@ -228,7 +228,7 @@ impl BackupSource {
     }
 
     /// Returns a digest of the schedules in the lower layers of Helm values.
-    pub fn inherited_schedules_digest(&self) -> Option<String> {
+    pub(crate) fn inherited_schedules_digest(&self) -> Option<String> {
         let inherited = self.release()?.other_layers.inherited();
         let schedules = &inherited["backup"]["schedule"];
 

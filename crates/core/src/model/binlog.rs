@@ -24,16 +24,16 @@ const DISABLE_PURGE_OPTIONS: [&str; 2] = [
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct BinlogExpiry {
     /// The age at which a binlog may be purged, if binlogs are purged by age.
-    pub seconds: Option<u64>,
+    pub(crate) seconds: Option<u64>,
     /// The source of the value.
     #[serde(rename = "from")]
-    pub source: ExpiryFrom,
+    pub(crate) source: ExpiryFrom,
 }
 
 /// The source of a binlog expiry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-pub enum ExpiryFrom {
+pub(crate) enum ExpiryFrom {
     /// The user supplied it.
     #[serde(rename = "told")]
     User,
@@ -55,7 +55,7 @@ impl BinlogExpiry {
     }
 
     /// Returns the expiry in days if it is shorter than the default of `MySQL` 8.
-    pub fn days_if_below_default(&self) -> Option<u64> {
+    pub(crate) fn days_if_below_default(&self) -> Option<u64> {
         self.seconds
             .filter(|seconds| *seconds < DEFAULT_SECONDS)
             .map(|seconds| seconds / SECONDS_PER_DAY)

@@ -60,7 +60,7 @@ macro_rules! causes {
             }
 
             /// Like [`Self::description`], with a phrase that names the failing `storage`.
-            pub fn description_for(self, storage: &str) -> String {
+            pub(crate) fn description_for(self, storage: &str) -> String {
                 let template = match self { $(Self::$name => $description),* };
                 template.replace("{storage}", storage)
             }
@@ -258,7 +258,7 @@ impl Remedy {
     }
 }
 
-impl_as_str! { Remedy:
+impl_as_str! { pub Remedy:
     Wait "wait", Failover "failover", Buffer "buffer", Rotate "rotate", FixPolicy "fix policy",
     FixWiring "fix wiring", FreeSpace "free space", LookAtDatabase "look at the database", LookFurther "look further",
     TakeBackup "take a backup", Nothing "nothing"
@@ -278,7 +278,7 @@ pub enum Confidence {
     Certain,
 }
 
-impl_as_str!(Confidence: Possible "possible", Likely "likely", Certain "certain");
+impl_as_str!(pub Confidence: Possible "possible", Likely "likely", Certain "certain");
 
 #[cfg(test)]
 mod tests {

@@ -1,14 +1,13 @@
 //! A `PerconaXtraDBCluster` as Git declares it in one root. A root is deployed as one unit: a
 //! kustomization, a plain folder of manifests, or a file of Helm values.
 
-pub use super::cluster_id::ClusterId;
-
 use serde::Serialize;
 use serde_json::Value;
 
 use super::backup::BackupSpec;
 use super::backup_source::{BACKUP_POINTER, BackupSource};
 use super::binlog::{BinlogExpiry, is_mysql_57_image};
+pub use super::cluster_id::ClusterId;
 use super::helm::Release;
 use super::helm::chart::{data_volume_size, local_volume};
 use super::name::parse_object_name;

@@ -9,10 +9,6 @@ mod helm_values_entry;
 mod lookup;
 mod parse;
 
-pub use cluster_entry::ClusterEntry;
-pub use helm_values_entry::HelmValuesEntry;
-pub(super) use helm_values_entry::RELEASE_PLACEHOLDERS;
-
 use std::collections::{BTreeMap, BTreeSet};
 
 use schemars::JsonSchema;
@@ -23,6 +19,9 @@ use super::drill_settings::DrillSettings;
 use super::former_ids::FormerIds;
 use super::selector_index::SelectorIndex;
 use super::target_entry::{TargetEntry, TargetType};
+pub(crate) use cluster_entry::ClusterEntry;
+pub use helm_values_entry::HelmValuesEntry;
+pub(super) use helm_values_entry::RELEASE_PLACEHOLDERS;
 
 pub const CONFIG_FILE_NAMES: [&str; 2] = ["leeward.yaml", "leeward.yml"];
 

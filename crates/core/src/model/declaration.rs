@@ -18,7 +18,7 @@ pub enum Declaration {
 
 impl Declaration {
     /// Returns the name of the list.
-    pub fn field(&self) -> &'static str {
+    pub(crate) fn field(&self) -> &'static str {
         match self {
             Self::DeployedRoot(_) => "deployedRoots",
             Self::NotCluster(_) => "notClusters",
@@ -26,7 +26,7 @@ impl Declaration {
         }
     }
 
-    pub fn item(&self) -> Value {
+    pub(crate) fn item(&self) -> Value {
         match self {
             Self::DeployedRoot(path) | Self::NotCluster(path) => json!(path.to_string()),
             Self::Release(entry) => json!(entry),

@@ -13,8 +13,8 @@ pub(crate) const EVEREST_GROUP: &str = "everest.percona.com";
 /// The name of a controller's object or of a Helm release.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Reference {
-    pub namespace: Option<String>,
-    pub name: String,
+    pub(crate) namespace: Option<String>,
+    pub(crate) name: String,
 }
 
 impl fmt::Display for Reference {
@@ -102,12 +102,12 @@ impl fmt::Display for Deployer {
 }
 
 /// Returns the Flux Kustomization in the labels of an object.
-pub fn flux_kustomization(object: &Value) -> Option<Reference> {
+pub(crate) fn flux_kustomization(object: &Value) -> Option<Reference> {
     read_reference(&object["metadata"]["labels"], &format!("{FLUX_GROUP}/"))
 }
 
 /// Returns the Flux `HelmRelease` in the labels of an object.
-pub fn flux_helm_release(object: &Value) -> Option<Reference> {
+pub(crate) fn flux_helm_release(object: &Value) -> Option<Reference> {
     read_reference(
         &object["metadata"]["labels"],
         &format!("{FLUX_HELM_GROUP}/"),
@@ -115,12 +115,12 @@ pub fn flux_helm_release(object: &Value) -> Option<Reference> {
 }
 
 /// Returns the Helm release in the annotations of an object.
-pub fn helm_release(object: &Value) -> Option<Reference> {
+pub(crate) fn helm_release(object: &Value) -> Option<Reference> {
     read_reference(&object["metadata"]["annotations"], "meta.helm.sh/release-")
 }
 
 /// Returns the Application that tracks an object. It has no namespace if it is in that of Argo CD.
-pub fn application(object: &Value) -> Option<Reference> {
+pub(crate) fn application(object: &Value) -> Option<Reference> {
     let metadata = &object["metadata"];
     let instance = match metadata["annotations"]["argocd.argoproj.io/tracking-id"].as_str() {
         // The format is `[NAMESPACE_]APPLICATION:GROUP/KIND:NAMESPACE/NAME`.

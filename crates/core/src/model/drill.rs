@@ -25,7 +25,7 @@ pub const CLAIM_NAME: &str = "datadir-leeward-drill-pxc-0";
 pub const SOURCE_ANNOTATION: &str = "leeward/drill-source";
 
 /// The time in which the objects of a finished drill have to disappear.
-pub const CLEANUP_LIMIT: SignedDuration = SignedDuration::from_mins(30);
+pub(crate) const CLEANUP_LIMIT: SignedDuration = SignedDuration::from_mins(30);
 
 /// Returns the `NAMESPACE/NAME` of the drilled cluster, if a drill has created `object`.
 pub fn source_of(object: &Value) -> Option<&str> {
@@ -48,59 +48,59 @@ pub struct DrillRecords {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct DrillRecord {
     /// The latest drill that has ended.
-    pub last_attempt: DrillAttempt,
+    pub(crate) last_attempt: DrillAttempt,
     /// The latest drill that has passed; null if none has.
-    pub last_success: Option<ProvenRestore>,
+    pub(crate) last_success: Option<ProvenRestore>,
 }
 
 /// A drill that has ended.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct DrillAttempt {
+pub(crate) struct DrillAttempt {
     /// When its result was recorded.
-    pub finished_at: Timestamp,
+    pub(crate) finished_at: Timestamp,
     /// The UID of its copy; null if it failed before it created one.
-    pub copy_uid: Option<String>,
+    pub(crate) copy_uid: Option<String>,
     /// Null if it passed.
-    pub failure: Option<DrillFailure>,
+    pub(crate) failure: Option<DrillFailure>,
 }
 
 /// A restore whose result has passed the checks.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ProvenRestore {
     /// The name of the Backup.
-    pub backup: String,
+    pub(crate) backup: String,
     /// The name of its storage.
-    pub storage: String,
+    pub(crate) storage: String,
     /// When the operator's last Job ended.
-    pub restored_at: Timestamp,
+    pub(crate) restored_at: Timestamp,
     /// The time up to which the data was proven; null if it is not known.
-    pub restored_until: Option<Timestamp>,
+    pub(crate) restored_until: Option<Timestamp>,
     /// The time from the creation of the Restore to `restored_at`.
-    pub duration_seconds: i64,
+    pub(crate) duration_seconds: i64,
     /// The number of SQL checks that ran.
-    pub sql_checks: usize,
+    pub(crate) sql_checks: usize,
     /// A description of each part that the drill skipped.
-    pub limitations: Vec<String>,
+    pub(crate) limitations: Vec<String>,
 }
 
 /// The reason why a drill failed. It never contains data of the database.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct DrillFailure {
     /// The stable id of the cause.
-    pub cause: String,
+    pub(crate) cause: String,
     /// The part that has to be fixed.
-    pub fault: Fault,
+    pub(crate) fault: Fault,
     /// The cause, for people.
     #[serde(rename = "fact")]
-    pub message: String,
+    pub(crate) message: String,
     /// The remedy.
-    pub hint: Option<Hint>,
+    pub(crate) hint: Option<Hint>,
 }
 
 /// The part that made a drill fail.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-pub enum Fault {
+pub(crate) enum Fault {
     /// The backup or its binlogs do not restore the data.
     Backup,
     /// The drill's namespace, key or settings. The backup may be good.
@@ -173,7 +173,12 @@ impl DrillRecords {
     }
 
     /// Returns whether an object of a drill should be gone by `now`.
-    pub fn is_left_behind(&self, object: &Meta, timeout: SignedDuration, now: Timestamp) -> bool {
+    pub(crate) fn is_left_behind(
+        &self,
+        object: &Meta,
+        timeout: SignedDuration,
+        now: Timestamp,
+    ) -> bool {
         let Some(created_at) = object.created_at else {
             return false;
         };
@@ -192,7 +197,7 @@ impl DrillRecords {
 
 impl ProvenRestore {
     /// Returns, for example, "restored backup `b` in 12 min, up to 2026-11-22 10:41 UTC".
-    pub fn describe(&self) -> String {
+    pub(crate) fn describe(&self) -> String {
         let duration = format_duration(self.duration_seconds);
         let text = format!("restored backup `{}` in {duration}", self.backup);
         match self.restored_until {
@@ -203,7 +208,7 @@ impl ProvenRestore {
 }
 
 impl Fault {
-    pub fn describe(self) -> &'static str {
+    pub(crate) fn describe(self) -> &'static str {
         match self {
             Self::Backup => "the backup is at fault",
             Self::Setup => "the drill's set-up is at fault",

@@ -72,9 +72,9 @@ pub struct DrillSettings {
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub struct SqlCheck {
     /// The name in reports: lower-case letters, digits and hyphens.
-    pub name: String,
+    pub(crate) name: String,
     /// A query of up to 4,096 bytes. It passes if it returns one row with the single value 1.
-    pub query: String,
+    pub(crate) query: String,
     /// The clusters that it applies to, as `[ROOT:][NAMESPACE/]NAME`. The default is all.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     clusters: Vec<String>,
@@ -86,7 +86,7 @@ impl DrillSettings {
     }
 
     /// Returns the Secret for a storage of a cluster in `namespace`.
-    pub fn secret_for(&self, storage: &Storage, namespace: &str) -> &str {
+    pub(crate) fn secret_for(&self, storage: &Storage, namespace: &str) -> &str {
         let servers = [
             storage.qualified_endpoint(Some(namespace)),
             storage.endpoint(),
@@ -107,7 +107,7 @@ impl DrillSettings {
         configured.unwrap_or(DEFAULT_INTERVAL)
     }
 
-    pub fn timeout(&self) -> SignedDuration {
+    pub(crate) fn timeout(&self) -> SignedDuration {
         let configured = self.timeout.as_deref().and_then(parse_duration);
         configured.unwrap_or(DEFAULT_TIMEOUT)
     }

@@ -20,8 +20,8 @@ pub struct FormerIds(BTreeMap<ClusterId, ClusterId>);
 /// What an owner adds to the names of its objects.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct NameAffixes {
-    pub prefix: String,
-    pub suffix: String,
+    pub(crate) prefix: String,
+    pub(crate) suffix: String,
 }
 
 /// Returns whether a cluster of the former build may be one of the current build.

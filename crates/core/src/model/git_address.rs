@@ -116,13 +116,13 @@ impl GitAddress {
     }
 
     /// Returns whether host and repository are equal, ignoring protocol and port.
-    pub fn is_same_repository(&self, other: &Self) -> bool {
+    pub(crate) fn is_same_repository(&self, other: &Self) -> bool {
         self.host == other.host && self.canonical_path() == other.canonical_path()
     }
 
     /// Returns whether one path ends with the other. Hosts are ignored, because they can have
     /// aliases.
-    pub fn may_be_same_repository(&self, other: &Self) -> bool {
+    pub(crate) fn may_be_same_repository(&self, other: &Self) -> bool {
         let path = self.canonical_path();
         let other = other.canonical_path();
         let ends_with_path =
@@ -131,7 +131,7 @@ impl GitAddress {
     }
 
     /// Returns the last part of the path, which forks and mirrors mostly keep.
-    pub fn name(&self) -> String {
+    pub(crate) fn name(&self) -> String {
         self.canonical_path()
             .rsplit('/')
             .next()

@@ -9,9 +9,6 @@
 
 mod parse;
 
-pub use super::action::Action;
-pub use super::storage_annotation::{EXPIRY_ANNOTATION, REVISION_ANNOTATION};
-
 use std::collections::BTreeSet;
 
 use clap::ValueEnum;
@@ -19,12 +16,15 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+pub use super::action::Action;
 use super::backup::BackupSpec;
 use super::cluster_id::ClusterId;
 use super::new_key::NewKey;
 use super::path::RepoPath;
 use super::repair::RepairedSetting;
 use super::selector::Selector;
+pub use super::storage_annotation::EXPIRY_ANNOTATION;
+pub(crate) use super::storage_annotation::REVISION_ANNOTATION;
 
 /// A step of an incident.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema, ValueEnum)]
@@ -56,7 +56,7 @@ impl Stage {
     }
 }
 
-impl_as_str!(Stage: Protect "protect", Resume "resume", Failback "failback", Cleanup "cleanup");
+impl_as_str!(pub Stage: Protect "protect", Resume "resume", Failback "failback", Cleanup "cleanup");
 
 /// The file `incident.yaml` of one cluster.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -186,7 +186,7 @@ impl IncidentCluster {
 
     /// Returns whether two incidents belong to one cluster, even if it was upgraded or got a
     /// namespace between them.
-    pub fn is_same_cluster(&self, other: &Self) -> bool {
+    pub(crate) fn is_same_cluster(&self, other: &Self) -> bool {
         self.matches_id(&other.id()) || other.matches_id(&self.id())
     }
 
@@ -329,7 +329,7 @@ impl Incident {
     }
 
     /// Returns whether the affected storages currently use rotated keys.
-    pub fn has_new_keys(&self) -> bool {
+    pub(crate) fn has_new_keys(&self) -> bool {
         self.action == Action::Rotate && matches!(self.stage, Stage::Protect | Stage::Resume)
     }
 

@@ -21,14 +21,14 @@ pub enum Job {
     Operator,
 }
 
-impl_as_str! { Job:
+impl_as_str! { pub Job:
     Backup "backup", Restore "restore", PointInTimeRecovery "point-in-time recovery",
     Collector "binlog collector", Deletion "deletion of a backup", Operator "operator"
 }
 
 impl Job {
     /// Returns whether the job is a step of a Restore.
-    pub fn is_restore(self) -> bool {
+    pub(crate) fn is_restore(self) -> bool {
         matches!(self, Self::Restore | Self::PointInTimeRecovery)
     }
 }

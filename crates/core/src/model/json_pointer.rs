@@ -3,12 +3,12 @@
 use serde_json::{Value, json};
 
 /// Returns the unescaped keys of a pointer: `/spec/backup` gives `spec` and `backup`.
-pub fn keys(pointer: &str) -> impl Iterator<Item = String> {
+pub(crate) fn keys(pointer: &str) -> impl Iterator<Item = String> {
     pointer.split('/').skip(1).map(unescape)
 }
 
 /// Splits a pointer into that of the parent and the unescaped last key.
-pub fn split_last(pointer: &str) -> Option<(&str, String)> {
+pub(crate) fn split_last(pointer: &str) -> Option<(&str, String)> {
     let (parent, key) = pointer.rsplit_once('/')?;
     Some((parent, unescape(key)))
 }

@@ -79,7 +79,7 @@ impl RequestError {
     }
 
     /// Returns the strings of the message and the hint, for redacting them in place.
-    pub fn texts_mut(&mut self) -> impl Iterator<Item = &mut String> {
+    pub(crate) fn texts_mut(&mut self) -> impl Iterator<Item = &mut String> {
         std::iter::once(&mut self.message).chain(self.hint.iter_mut().flat_map(Hint::texts_mut))
     }
 
@@ -166,7 +166,7 @@ pub struct LiveData {
 
 /// The namespaces to search for an object.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum NamespaceSearch {
+pub(crate) enum NamespaceSearch {
     /// Only the namespace of the id. An id without one matches only objects without one.
     Exact,
     Any,
@@ -174,7 +174,7 @@ pub enum NamespaceSearch {
 
 impl LiveData {
     /// Returns the results for an object under all API versions, sorted by id.
-    pub fn find_in_any_version(
+    pub(crate) fn find_in_any_version(
         &self,
         id: &ObjectId,
         search: NamespaceSearch,

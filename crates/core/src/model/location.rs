@@ -8,8 +8,8 @@ use serde::Serialize;
 use super::location_variable::lowercase_literals;
 use super::placeholder::{find_delimiter, has_placeholder};
 use super::port_forward::{ServicePort, SiteAccess};
-use super::service;
 use super::raw_url::RawUrl;
+use super::service;
 
 /// A validated S3 endpoint URL: scheme, host and optional port.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -163,7 +163,10 @@ pub fn canonical_endpoint_in_region(url: &str, region: Option<&str>) -> String {
     let scheme = url.scheme().unwrap_or("http");
     let authority = url.authority();
     let query_start = find_delimiter(authority, &['?', '#']).unwrap_or(authority.len());
-    let host_and_port = authority[..query_start].rsplit('@').next().unwrap_or_default();
+    let host_and_port = authority[..query_start]
+        .rsplit('@')
+        .next()
+        .unwrap_or_default();
     let authority = normalize_authority(&scheme.to_ascii_lowercase(), host_and_port)
         .unwrap_or_else(|| lowercase_literals(host_and_port));
     canonical_aws_endpoint(&authority, region).unwrap_or(authority)

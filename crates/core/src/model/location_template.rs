@@ -1,14 +1,14 @@
 //! Locations with variables, such as `backups/${SITE}/shop`, which each site fills in differently.
 
-pub use super::location_variable::{has_variable, matches_template};
-pub(crate) use super::location_variable::{lowercase_literals, segments, variables};
-
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::backup::{BackupSpec, Storage};
 use super::cluster_id::ClusterId;
 use super::incident::Incident;
 use super::location_variable::{VARIABLE, matches_with};
+pub(crate) use super::location_variable::{
+    has_variable, lowercase_literals, matches_template, segments, variables,
+};
 use super::storage_field::{Content, StorageField};
 use super::substitution::{Substitution, has_ciphertext};
 
@@ -43,7 +43,7 @@ impl WrittenStorages {
 /// Returns `spec` with values from `live` where Git does not show them. A storage whose `type` is
 /// encrypted is replaced as a whole. An address field is replaced if it is encrypted, or if it has
 /// a variable and the text around the variable matches the live value.
-pub fn fill_from_live(spec: &BackupSpec, live: &BackupSpec) -> BackupSpec {
+pub(crate) fn fill_from_live(spec: &BackupSpec, live: &BackupSpec) -> BackupSpec {
     let mut filled = spec.clone();
     for (name, storage) in &mut filled.storages {
         if has_ciphertext(&storage.value["type"])
@@ -72,7 +72,7 @@ pub fn fill_from_live(spec: &BackupSpec, live: &BackupSpec) -> BackupSpec {
 }
 
 /// Returns the storage at the deepest folder that is the same on all sites, so that it can be probed.
-pub fn without_variable_folders(mut storage: Storage) -> Storage {
+pub(crate) fn without_variable_folders(mut storage: Storage) -> Storage {
     let bucket = storage.string_field("bucket").unwrap_or_default();
     if let Some(variable) = VARIABLE.find(bucket)
         && let Some((parent, _)) = bucket[..variable.start()].rsplit_once('/')

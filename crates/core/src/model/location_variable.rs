@@ -15,7 +15,7 @@ pub(super) static VARIABLE: LazyLock<Regex> = LazyLock::new(|| {
     Regex::new(&format!("{VARIABLE_PATTERN}|{PLACEHOLDER_PATTERN}")).expect("the pattern is valid")
 });
 
-pub fn has_variable(text: &str) -> bool {
+pub(crate) fn has_variable(text: &str) -> bool {
     has_placeholder(text) || (text.contains(['$', '{']) && VARIABLE.is_match(text))
 }
 
@@ -48,7 +48,7 @@ pub(crate) fn segments(text: &str) -> impl Iterator<Item = &str> {
 
 /// Returns whether `path` matches `template`, in which each variable stands for a folder's name or
 /// a part of it.
-pub fn matches_template(template: &str, path: &str) -> bool {
+pub(crate) fn matches_template(template: &str, path: &str) -> bool {
     matches_with(template, path, "[^/${]*")
 }
 

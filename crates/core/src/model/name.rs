@@ -17,10 +17,10 @@ use crate::suggestion::{Flag, Hint};
 pub(crate) const MAX_RESTORE_AND_CLUSTER_CHARS: usize = 63 - "restore-job-".len() - "-".len();
 
 /// The maximum length of an incident id, which becomes part of schedule, folder and branch names.
-pub const INCIDENT_ID_MAX: usize = 24;
+pub(crate) const INCIDENT_ID_MAX: usize = 24;
 /// The maximum length of a schedule name: `<5 hex>-<name>` must fit into a label
 /// (docs/internals/operator.md 12.31).
-pub const SCHEDULE_NAME_MAX: usize = 57;
+pub(crate) const SCHEDULE_NAME_MAX: usize = 57;
 
 const MAX_DNS_LABEL_LENGTH: usize = 63;
 const MAX_DNS_SUBDOMAIN_LENGTH: usize = 253;
@@ -30,7 +30,7 @@ const MIN_SIMILARITY: f64 = 0.8;
 
 /// Returns whether `text` is a DNS label (RFC 1123): lower case letters, digits and inner hyphens,
 /// 1 to 63 characters.
-pub fn is_dns_label(text: &str) -> bool {
+pub(crate) fn is_dns_label(text: &str) -> bool {
     let is_alphanumeric =
         |c: Option<char>| c.is_some_and(|c| c.is_ascii_lowercase() || c.is_ascii_digit());
     text.len() <= MAX_DNS_LABEL_LENGTH
@@ -164,7 +164,7 @@ pub fn abbreviate_list(names: &[impl AsRef<str>]) -> String {
 ///
 /// The checksum keeps the result unique. Cutting `daily-inc1` down to `daily` would bring back a
 /// name that old backups still have, and retention would prune them.
-pub fn shorten_name(name: &str, limit: usize) -> String {
+pub(crate) fn shorten_name(name: &str, limit: usize) -> String {
     if name.len() <= limit {
         return name.to_owned();
     }

@@ -43,7 +43,7 @@ impl ObjectId {
     }
 
     /// Returns a key that is equal for all API versions of the object.
-    pub fn key(&self) -> UnversionedKey<&str> {
+    pub(crate) fn key(&self) -> UnversionedKey<&str> {
         (
             &self.group,
             &self.kind,
@@ -131,7 +131,7 @@ impl Object {
 
     /// Returns the name of this Secret, or of the Secret that an operator generates from this
     /// object.
-    pub fn provided_secret_name(&self) -> Option<&str> {
+    pub(crate) fn provided_secret_name(&self) -> Option<&str> {
         let name = self.id.name.as_str();
         match self.id.kind.as_str() {
             "Secret" if self.id.is_secret() => Some(name),

@@ -5,10 +5,10 @@
 mod servers;
 mod sites;
 
+use std::collections::BTreeMap;
+
 pub(crate) use servers::LOCATION_FIELDS;
 pub use sites::{assign_sites, prefer_contexts};
-
-use std::collections::BTreeMap;
 
 use super::location::is_recorded_endpoint;
 use super::server_id::{ServerId, SiteId};

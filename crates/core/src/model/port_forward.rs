@@ -77,7 +77,7 @@ impl ServicePort {
     }
 
     /// Returns the argument with which `kubectl port-forward` selects the same pods.
-    pub fn kubectl_target(&self) -> String {
+    pub(crate) fn kubectl_target(&self) -> String {
         match &self.pod {
             Some(pod) => format!("pod/{pod}"),
             None => format!("service/{}", self.name),

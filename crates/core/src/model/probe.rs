@@ -114,7 +114,7 @@ const LINE_FORMATS: [(ProbeFinding, &str, &str); 17] = [
 ];
 
 impl ProbeFinding {
-    pub fn line_prefix(self) -> &'static str {
+    pub(crate) fn line_prefix(self) -> &'static str {
         LINE_FORMATS
             .iter()
             .find(|(finding, ..)| *finding == self)
@@ -228,7 +228,7 @@ impl ProbeLog {
     }
 
     /// Returns the URL of the proxy, without its user and password.
-    pub fn proxy(&self) -> Option<&str> {
+    pub(crate) fn proxy(&self) -> Option<&str> {
         self.detail(ProbeFinding::Proxy)
     }
 
@@ -242,7 +242,7 @@ impl ProbeLog {
 
     /// Describes a failure that a proxy or a port forward may have caused. The message calls the
     /// storage `name`.
-    pub fn describe_proxy_failure(&self, name: &str) -> Option<String> {
+    pub(crate) fn describe_proxy_failure(&self, name: &str) -> Option<String> {
         let cause = self.detail(ProbeFinding::ProxyFailed)?;
         Some(match (self.proxy(), &self.forward) {
             (Some(proxy), _) => {

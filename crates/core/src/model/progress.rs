@@ -30,7 +30,7 @@ impl AdvanceState {
     }
 }
 
-impl_as_str! { AdvanceState:
+impl_as_str! { pub AdvanceState:
     Idle "nothing to do", Waiting "waiting", CannotTell "cannot tell", NeedsPerson "needs a person"
 }
 
@@ -106,7 +106,7 @@ impl Reason {
     }
 
     /// Returns whether the cluster is on its way to the next stage, with no sign of trouble.
-    pub fn is_on_track(self) -> bool {
+    pub(crate) fn is_on_track(self) -> bool {
         matches!(self, Self::Rollout | Self::Backup | Self::Stabilizing)
     }
 }

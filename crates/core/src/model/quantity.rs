@@ -26,7 +26,7 @@ const BYTES_PER_GIB: u128 = 1 << 30;
 
 impl Quantity {
     /// Parses a positive quantity such as `500Gi` or `1.5T`.
-    pub fn parse(text: &str) -> Result<Self, Failure> {
+    pub(crate) fn parse(text: &str) -> Result<Self, Failure> {
         let bytes = parse_bytes(text).filter(|bytes| *bytes > 0);
         let invalid = || {
             refused(format!(
@@ -41,12 +41,12 @@ impl Quantity {
         })
     }
 
-    pub fn bytes(&self) -> u128 {
+    pub(crate) fn bytes(&self) -> u128 {
         self.bytes
     }
 
     /// Returns the total size of `count` such volumes, rounded up to GiB.
-    pub fn total_gib(&self, count: u128) -> u128 {
+    pub(crate) fn total_gib(&self, count: u128) -> u128 {
         self.bytes.saturating_mul(count).div_ceil(BYTES_PER_GIB)
     }
 }
@@ -77,7 +77,7 @@ fn parse_bytes(text: &str) -> Option<u128> {
 ///
 /// Like Kubernetes, this rounds away from zero and caps a quantity with a binary suffix at 2^63-1
 /// units.
-pub fn parse_nanos(text: &str) -> Option<i128> {
+pub(crate) fn parse_nanos(text: &str) -> Option<i128> {
     let (number, suffix) = split_suffix(text.strip_prefix(['+', '-']).unwrap_or(text));
     let (power_of_two, power_of_ten) = parse_suffix(suffix)?;
 

@@ -35,7 +35,7 @@ impl<'a> RawUrl<'a> {
     }
 
     /// Returns `[USER_INFO@]HOST[:PORT]`.
-    pub fn authority(self) -> &'a str {
+    pub(crate) fn authority(self) -> &'a str {
         let end = find_delimiter(self.without_scheme, &['/']);
         &self.without_scheme[..end.unwrap_or(self.without_scheme.len())]
     }

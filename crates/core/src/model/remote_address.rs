@@ -7,10 +7,10 @@ use std::sync::LazyLock;
 
 use regex::Regex;
 
+use super::raw_url::RawUrl;
 use crate::model::path::RepoPath;
 use crate::model::percent::percent_decode;
 use crate::model::url::without_user;
-use super::raw_url::RawUrl;
 
 /// The advice for a remote that leeward does not fetch.
 pub const VENDOR_HINT: &str = "copy the remote into the repository with `kustomize localize`";
@@ -63,7 +63,7 @@ impl RemoteAddress {
     }
 
     /// Parses an entry of a field that accepts files and folders, such as `resources`.
-    pub fn parse(entry: &str) -> Option<Self> {
+    pub(crate) fn parse(entry: &str) -> Option<Self> {
         let file = Self::parse_file(entry);
         let (location, query) = entry.split_once('?').unwrap_or((entry, ""));
         let has_manifest_name = matches!(

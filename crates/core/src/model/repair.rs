@@ -82,11 +82,11 @@ impl RepairSettings {
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct RepairedSetting {
-    pub field: Setting,
+    pub(crate) field: Setting,
     /// The new value, as the setting's flag takes it.
-    pub value: String,
+    pub(crate) value: String,
     /// The storages that get the value. Empty for a setting of the binlog collector.
-    pub storages: Vec<String>,
+    pub(crate) storages: Vec<String>,
 }
 
 impl RepairedSetting {
@@ -109,7 +109,7 @@ impl RepairedSetting {
     }
 
     /// Returns whether `spec` has the value wherever this record puts it.
-    pub fn is_in_effect(&self, spec: &BackupSpec) -> bool {
+    pub(crate) fn is_in_effect(&self, spec: &BackupSpec) -> bool {
         if self.field.is_of_collector() {
             self.field.is_set_in_pitr(spec, &self.value)
         } else {
@@ -118,7 +118,7 @@ impl RepairedSetting {
     }
 
     /// Returns the storages of this record that have another value in `spec`.
-    pub fn outdated_storages<'a>(
+    pub(crate) fn outdated_storages<'a>(
         &'a self,
         spec: &'a BackupSpec,
     ) -> impl Iterator<Item = &'a Storage> {
@@ -141,7 +141,7 @@ impl Storage {
 impl Setting {
     /// Returns the value that a storage has, as the flag takes it. A missing boolean has the
     /// operator's default.
-    pub fn value_in(self, storage: &Storage) -> Option<String> {
+    pub(crate) fn value_in(self, storage: &Storage) -> Option<String> {
         let field = &storage.value["s3"][self.key()];
         match self.definition().value_type {
             _ if self.is_of_collector() => None,
@@ -163,7 +163,7 @@ impl Setting {
         }
     }
 
-    pub fn is_set_in_storage(self, storage: &Storage, value: &str) -> bool {
+    pub(crate) fn is_set_in_storage(self, storage: &Storage, value: &str) -> bool {
         self.value_in(storage).as_deref() == Some(value)
     }
 
@@ -176,7 +176,7 @@ impl Setting {
     }
 
     /// Returns whether the binlog collector has `value`, in seconds, for this setting.
-    pub fn is_set_in_pitr(self, spec: &BackupSpec, value: &str) -> bool {
+    pub(crate) fn is_set_in_pitr(self, spec: &BackupSpec, value: &str) -> bool {
         // The operator replaces zero by its default.
         let default = self.default_seconds().map_or(60.0, f64::from);
         let seconds = spec.pitr.value[self.key()].as_f64();

@@ -30,7 +30,7 @@ impl Revision {
     ///
     /// `is_default` says whether `branch` is the remote's default branch. For both arguments,
     /// `None` means unknown, which does not count as a difference.
-    pub fn differs_from(&self, branch: Option<&str>, is_default: Option<bool>) -> bool {
+    pub(crate) fn differs_from(&self, branch: Option<&str>, is_default: Option<bool>) -> bool {
         match self {
             Self::Fixed(_) => true,
             Self::Default => is_default == Some(false),
@@ -39,7 +39,7 @@ impl Revision {
     }
 
     /// Describes the revision for a message.
-    pub fn describe(&self) -> String {
+    pub(crate) fn describe(&self) -> String {
         match self {
             Self::Fixed(description) => description.clone(),
             Self::Default => "the default branch of its repository".to_owned(),
@@ -57,7 +57,7 @@ impl Revision {
     }
 
     /// Parses `targetRevision` of an Argo CD source.
-    pub fn from_argo_target(target: Option<&str>) -> Self {
+    pub(crate) fn from_argo_target(target: Option<&str>) -> Self {
         let is_commit =
             |text: &str| text.len() == 40 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
         match target {
@@ -69,7 +69,7 @@ impl Revision {
     }
 
     /// Parses `spec.ref` of a `GitRepository`, in Flux's order of precedence.
-    pub fn from_flux_ref(reference: &Value) -> Self {
+    pub(crate) fn from_flux_ref(reference: &Value) -> Self {
         let text = |name: &str| {
             reference
                 .get(name)

@@ -14,7 +14,7 @@ pub(crate) fn find_incident_id<'a>(original: &str, name: &'a str) -> Option<&'a 
 }
 
 /// Returns `<original>-<incident>`, shortened to fit.
-pub fn name_during_incident(original: &str, incident: &str) -> String {
+pub(crate) fn name_during_incident(original: &str, incident: &str) -> String {
     let limit = SCHEDULE_NAME_MAX.saturating_sub(incident.len() + "-".len());
     format!("{}-{incident}", shorten_name(original, limit))
 }

@@ -100,7 +100,7 @@ pub(super) fn full_name(endpoint: &str, namespace: &str) -> Option<String> {
 
 /// Returns the endpoint in a form that is the same server in all namespaces of a site. A location,
 /// which continues with `/BUCKET`, works too.
-pub fn qualify(endpoint: &str, namespace: Option<&str>) -> String {
+pub(crate) fn qualify(endpoint: &str, namespace: Option<&str>) -> String {
     let authority = endpoint.split('/').next().unwrap_or_default();
     let name = namespace.and_then(|namespace| full_name(authority, namespace));
     match (name, endpoint.split_once(':')) {

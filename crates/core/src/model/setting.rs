@@ -220,12 +220,12 @@ impl Setting {
     }
 
     /// Returns whether the setting is in `pitr`, and not in a storage.
-    pub fn is_of_collector(self) -> bool {
+    pub(crate) fn is_of_collector(self) -> bool {
         self.as_str().starts_with("pitr.")
     }
 
     /// Returns the name of the field, without its parents.
-    pub fn key(self) -> &'static str {
+    pub(crate) fn key(self) -> &'static str {
         let path = self.as_str();
         path.rsplit('.').next().unwrap_or(path)
     }

@@ -7,7 +7,7 @@ use crate::suggestion::{Arguments, SuggestedCommand, quoted};
 
 /// Returns `text` as a `#` comment, with all shell syntax removed or replaced. An interactive zsh
 /// runs a pasted `#` line as a command, so it would still expand `$(...)` there.
-pub fn comment(text: &str) -> String {
+pub(crate) fn comment(text: &str) -> String {
     // "a (b)" becomes "a, b".
     let text = text.replace(" (", ", ");
     let inert = text.chars().filter_map(|c| match c {
@@ -24,12 +24,12 @@ pub fn comment(text: &str) -> String {
 
 /// Returns whether a program would read `text` as an operand instead of an option. This holds for
 /// all valid DNS names.
-pub fn is_safe_operand(text: &str) -> bool {
+pub(crate) fn is_safe_operand(text: &str) -> bool {
     !text.starts_with('-')
 }
 
 /// Quotes `text` as one shell word, or returns `None` if it looks like an option.
-pub fn quoted_operand(text: &str) -> Option<String> {
+pub(crate) fn quoted_operand(text: &str) -> Option<String> {
     is_safe_operand(text).then(|| quoted(text))
 }
 
@@ -50,7 +50,7 @@ pub fn kubectl_command_for(verb: &'static str, id: &ObjectId) -> Option<Suggeste
 }
 
 /// Returns [`kubectl_command_for`] as a line for a shell script.
-pub fn kubectl_line(verb: &str, id: &ObjectId) -> Option<String> {
+pub(crate) fn kubectl_line(verb: &str, id: &ObjectId) -> Option<String> {
     let arguments = object_arguments(&qualified_kind(id), &id.name, id.namespace.as_deref())?;
     Some(format!("kubectl {verb} {arguments}"))
 }

@@ -22,7 +22,6 @@ impl Md5Digest {
         let bytes = hex::FromHex::from_hex(text).ok()?;
         Some(Self(u128::from_be_bytes(bytes)))
     }
-
 }
 
 impl From<[u8; 16]> for Md5Digest {

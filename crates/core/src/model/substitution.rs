@@ -37,9 +37,9 @@ const ENCRYPTED_SUFFIX: &str = " (encrypted)";
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Substitution {
     /// The variables whose values are known.
-    pub variables: BTreeMap<String, String>,
+    pub(crate) variables: BTreeMap<String, String>,
     /// The objects that may define more variables, such as `Secret/keys`.
-    pub sources: Vec<String>,
+    pub(crate) sources: Vec<String>,
 }
 
 /// A field with a variable that cannot be substituted.
@@ -79,7 +79,7 @@ impl ExpansionError {
 
 impl Substitution {
     /// Parses `spec.postBuild`. Returns `None` if Flux would skip substitution.
-    pub fn from_post_build(post_build: &Value) -> Option<Self> {
+    pub(crate) fn from_post_build(post_build: &Value) -> Option<Self> {
         let inline = post_build
             .get("substitute")
             .and_then(Value::as_object)
@@ -365,7 +365,7 @@ pub fn find_variable(value: &Value) -> Option<String> {
 }
 
 /// Removes line breaks, as Flux does in the value of a variable.
-pub fn remove_newlines(value: &str) -> String {
+pub(crate) fn remove_newlines(value: &str) -> String {
     value.replace('\n', "")
 }
 

@@ -206,7 +206,7 @@ impl SecretKeyRef {
 
 /// Validates access modes. An empty list becomes `ReadWriteOnce`, because the operator sets no
 /// default for a storage without a schedule (docs/internals/operator.md 12.17).
-pub fn parse_access_modes(modes: &[String]) -> Result<Vec<String>, Failure> {
+pub(crate) fn parse_access_modes(modes: &[String]) -> Result<Vec<String>, Failure> {
     const KNOWN: [&str; 3] = ["ReadWriteOnce", "ReadWriteMany", "ReadWriteOncePod"];
     if modes.is_empty() {
         return Ok(vec!["ReadWriteOnce".to_owned()]);

@@ -139,9 +139,9 @@ pub enum Quirk {
 /// An operator version or a `crVersion`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 pub struct Version {
-    pub major: u32,
-    pub minor: u32,
-    pub patch: u32,
+    pub(crate) major: u32,
+    pub(crate) minor: u32,
+    pub(crate) patch: u32,
 }
 
 impl Version {
@@ -246,26 +246,26 @@ impl VersionRules {
         })
     }
 
-    pub fn is_newer_than_known(&self) -> bool {
+    pub(crate) fn is_newer_than_known(&self) -> bool {
         (self.operator.major, self.operator.minor) > (NEWEST_KNOWN.major, NEWEST_KNOWN.minor)
     }
 
     /// Returns whether the CRD has a field. An unknown field is either dropped or makes the whole
     /// apply fail.
-    pub fn crd_has_field(&self, field: &str) -> bool {
+    pub(crate) fn crd_has_field(&self, field: &str) -> bool {
         find_newer_field(field)
             .is_none_or(|newer_field| self.operator.minor >= newer_field.min_operator_minor)
     }
 
     /// Returns whether a field has an effect.
-    pub fn honours_field(&self, field: &str) -> bool {
+    pub(crate) fn honours_field(&self, field: &str) -> bool {
         self.crd_has_field(field)
             && find_newer_field(field)
                 .is_none_or(|newer_field| self.cr_version.minor >= newer_field.min_cr_minor)
     }
 
     /// Returns the first version in which a field has an effect, or `None` if it has one already.
-    pub fn version_required_for(&self, field: &str) -> Option<Version> {
+    pub(crate) fn version_required_for(&self, field: &str) -> Option<Version> {
         let newer_field = find_newer_field(field).filter(|_| !self.honours_field(field))?;
         Some(Version {
             minor: newer_field.min_operator_minor,
@@ -296,7 +296,7 @@ impl VersionRules {
 
     /// Returns whether retention deletes anything: operators from 1.16 on look for labels that
     /// older clusters do not give their Backups.
-    pub fn prunes(&self) -> bool {
+    pub(crate) fn prunes(&self) -> bool {
         self.has_quirk(Quirk::PrunesByLegacyLabels) || self.cr_version.minor >= 16
     }
 }

@@ -115,13 +115,13 @@ pub fn has_same_values(left: &[u8], right: &[u8]) -> bool {
 }
 
 /// Returns how many spaces a line begins with.
-pub fn indent(line: &str) -> usize {
+pub(crate) fn indent(line: &str) -> usize {
     line.len() - line.trim_start_matches(' ').len()
 }
 
 /// Deserializes the only document that is not empty, and rejects duplicate keys. Errors name the
 /// line and the field.
-pub fn parse<T: DeserializeOwned>(text: &str) -> Result<T, Failure> {
+pub(crate) fn parse<T: DeserializeOwned>(text: &str) -> Result<T, Failure> {
     let text = strip_bom(text);
     check_limits(text, MAX_CONFIG_BYTES, MAX_NODES)?;
     let to_failure = |error| syntax_failure(text, &error);

@@ -108,13 +108,16 @@ pub fn step_after_advance<'a>(results: impl IntoIterator<Item = &'a Progress>) -
 
 /// A recovery that fits a diagnosis as well as the suggested one.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Alternative {
-    pub action: Action,
-    pub command: SuggestedCommand,
+pub(crate) struct Alternative {
+    pub(crate) action: Action,
+    pub(crate) command: SuggestedCommand,
 }
 
 /// Returns another recovery for the clusters and the storage that `suggested` selects.
-pub fn find_alternative(remedy: Remedy, suggested: &SuggestedCommand) -> Option<Alternative> {
+pub(crate) fn find_alternative(
+    remedy: Remedy,
+    suggested: &SuggestedCommand,
+) -> Option<Alternative> {
     if !suggested.is_leeward(Subcommand::Plan) && !suggested.is_leeward(Subcommand::Propose) {
         return None;
     }

@@ -17,4 +17,5 @@ mod tests;
 pub mod verify;
 
 pub use command::{Invocation, full_backup_command};
-pub use step::{BackupChoice, BackupProof, Keys, Proposal, Step, Verification};
+pub(crate) use step::BackupProof;
+pub use step::{BackupChoice, Keys, Proposal, Step, Verification};

@@ -1,6 +1,9 @@
 //! Finds the storages of a cluster that an incident affects. By default, these are all storages on
 //! the failed endpoint.
 
+use super::binlogs::BinlogDestination;
+use super::request::{PlanSubject, StageRequest, StorageScope};
+use super::schedule_name;
 use super::selection::no_storage_error;
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::cluster::Cluster;
@@ -10,16 +13,12 @@ use crate::model::name::closest_name;
 use crate::model::substitution::has_ciphertext;
 use crate::suggestion::{ArgumentValue, Flag, Hint};
 
-use super::binlogs::BinlogDestination;
-use super::request::{PlanSubject, StageRequest, StorageScope};
-use super::schedule_name;
-
 /// The storages of one cluster that an incident affects.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct AffectedSet {
     /// The sorted storage names.
-    pub storages: Vec<String>,
-    pub endpoint: String,
+    pub(crate) storages: Vec<String>,
+    pub(crate) endpoint: String,
 }
 
 impl AffectedSet {

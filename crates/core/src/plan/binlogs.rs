@@ -9,7 +9,7 @@ use crate::model::incident::{Action, Incident, Stage};
 
 /// The storage that receives binlogs, or will receive them when PITR resumes.
 pub(super) struct BinlogDestination<'a> {
-    pub storage: &'a str,
+    pub(crate) storage: &'a str,
     state: CollectorState,
 }
 

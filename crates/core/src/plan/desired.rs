@@ -12,13 +12,13 @@ use crate::model::repair::RepairedSetting;
 
 #[derive(Debug, Clone)]
 pub(super) struct DesiredState {
-    pub affected: AffectedSet,
+    pub(crate) affected: AffectedSet,
     /// The backup spec after the stage.
-    pub backup: BackupSpec,
+    pub(crate) backup: BackupSpec,
     /// The content of `incident.yaml` after the stage.
-    pub incident: Incident,
+    pub(crate) incident: Incident,
     /// The changes relative to the cluster without the overlay.
-    pub changes: Vec<BackupChange>,
+    pub(crate) changes: Vec<BackupChange>,
 }
 
 /// A backup spec that is being edited, with the details that `incident.yaml` records about the
@@ -26,10 +26,10 @@ pub(super) struct DesiredState {
 #[derive(Debug, Clone)]
 pub(super) struct BackupDraft {
     /// The raw `spec.backup`.
-    pub block: Value,
-    pub destination: IncidentTarget,
-    pub moved_schedules: Vec<MovedSchedule>,
-    pub settings: Vec<RepairedSetting>,
+    pub(crate) block: Value,
+    pub(crate) destination: IncidentTarget,
+    pub(crate) moved_schedules: Vec<MovedSchedule>,
+    pub(crate) settings: Vec<RepairedSetting>,
 }
 
 /// Parses an edited `spec.backup`, and turns an error into a refusal.

@@ -16,7 +16,7 @@ use crate::suggestion::{Flag, Subcommand, SuggestedCommand};
 /// Returns a schedule that the incident moved, and that writes to the old storage again.
 ///
 /// A schedule does not count if a later one of `cluster_incidents` moved it back on purpose.
-pub fn find_returned_schedule<'a>(
+pub(crate) fn find_returned_schedule<'a>(
     incident: &Incident,
     backup: &'a BackupSpec,
     cluster_incidents: &[Incident],

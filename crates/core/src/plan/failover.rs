@@ -10,9 +10,6 @@ mod binlog_folder;
 mod entry;
 mod recorded_target;
 
-pub(crate) use entry::POD_FIELDS;
-pub(super) use entry::join_path;
-pub use recorded_target::target_from_patch;
 use serde_json::{Value, json};
 
 use super::affected::AffectedSet;
@@ -29,6 +26,9 @@ use crate::model::schedule_name::name_during_incident;
 use crate::model::version::VersionRules;
 use crate::redact::Resolved;
 use crate::suggestion::{Flag, Hint, placeholder};
+pub(crate) use entry::POD_FIELDS;
+pub(super) use entry::join_path;
+pub use recorded_target::target_from_patch;
 
 /// Adds the target's storages to the draft, and points the affected schedules and binlogs at them.
 pub(super) fn move_to_target(

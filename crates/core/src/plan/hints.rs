@@ -6,7 +6,7 @@ use crate::suggestion::{ArgumentValue, Flag, Subcommand, SuggestedCommand, place
 
 /// Returns the command that proposes stage `protect` of an incident again. It needs no `--storage`
 /// and no `--to`, because the incident records both.
-pub fn protect_command(incident: &Incident) -> SuggestedCommand {
+pub(crate) fn protect_command(incident: &Incident) -> SuggestedCommand {
     // For a key rotation, the target is the new Secret, or empty if the Secret keeps its name.
     let has_new_secret =
         incident.action == Action::Rotate && !incident.destination.target.is_empty();
@@ -35,7 +35,7 @@ pub fn repair_command(incident: &Incident) -> SuggestedCommand {
 }
 
 /// Returns the command that disables the key which a rotation has replaced.
-pub fn revoke_command(incident: &Incident) -> SuggestedCommand {
+pub(crate) fn revoke_command(incident: &Incident) -> SuggestedCommand {
     let storage = incident.affected.storages.first();
     let new_key = incident.cause.new_key.as_ref();
     let needs_key_file = new_key.is_none_or(|key| !key.names_old_keys);

@@ -1,7 +1,6 @@
 //! Compares the storages of a live cluster with those in Git.
 
-use crate::model::backup::BackupSpec;
-use crate::model::backup::Storage;
+use crate::model::backup::{BackupSpec, Storage};
 
 /// Returns whether the live cluster writes to every storage that is in use in Git. Otherwise it is
 /// behind Git, and may still write to the old storage, or it is a cluster from another repository.

@@ -45,16 +45,20 @@ use std::collections::BTreeSet;
 
 use serde::Serialize;
 
+use crate::model::incident::{Action, Stage};
+use crate::model::name::IncidentId;
+use crate::model::repair::RepairSettings;
 pub use affected::storage_endpoint;
 pub use binlog_switch::{
     BinlogCache, BinlogEvidence, CacheFile, ClusterHistory, FinishedRestore, LocationState,
     cache_key, find_next_binlog_storage,
 };
-pub use changes::{BackupChange, StorageRole};
+pub use changes::BackupChange;
+pub(crate) use changes::StorageRole;
 pub use cluster_plan::ClusterPlan;
-pub use drift::needs_new_incident;
+pub(crate) use drift::find_returned_schedule;
 pub use drift::{
-    check_added_schedules, check_binlogs_away, check_inherited_schedules, find_returned_schedule,
+    check_added_schedules, check_binlogs_away, check_inherited_schedules, needs_new_incident,
 };
 pub use failback_proof::failback_proof_storages;
 pub(crate) use failover::POD_FIELDS;
@@ -63,16 +67,18 @@ pub use guard::installations::{check_revisions, warn_shared_root};
 pub use guard::repository::refuse_owner_override;
 pub(crate) use guard::schedule::check_cron;
 pub(crate) use guard::settings::check_settings;
-pub use guard::shared_root::{ClusterInstance, check_instances, describe_instances};
+pub(crate) use guard::shared_root::describe_instances;
+pub use guard::shared_root::{ClusterInstance, check_instances};
 pub(crate) use guard::storage::check_storage_references;
-pub use hints::{new_incident_command, protect_command, repair_command, revoke_command};
+pub(crate) use hints::revoke_command;
+pub use hints::{new_incident_command, repair_command};
 pub use incident_id::generate_incident_id;
 pub use live_records::LiveRecords;
 pub use live_storages::has_storages_of_git;
 pub use planner::plan;
 pub use repair::{
-    AddressEvidence, ClusterReadiness, OtherServer, ReadinessSource, RepairFacts,
-    depends_on_bucket, find_other_server, has_same_host, shares_setting, would_change,
+    AddressEvidence, ClusterReadiness, ReadinessSource, RepairFacts, depends_on_bucket,
+    find_other_server, has_same_host, shares_setting, would_change,
 };
 pub use request::{
     BackupProof, ForeignSecret, PlanSubject, PriorStorageFailure, RenamedSecret, StageRequest,
@@ -80,10 +86,6 @@ pub use request::{
 };
 pub use site_check::{RequiredSecret, SecretContent, SecretState, SiteFacts};
 pub use stage::cleanup::keep_storages;
-
-use crate::model::incident::{Action, Stage};
-use crate::model::name::IncidentId;
-use crate::model::repair::RepairSettings;
 
 /// The plan for a set of clusters.
 #[derive(Debug, Clone, PartialEq, Serialize)]

@@ -178,7 +178,7 @@ impl BackupProof {
     }
 
     /// Returns the storage of the successful Backup.
-    pub fn storage(&self) -> Option<&str> {
+    pub(crate) fn storage(&self) -> Option<&str> {
         match self {
             Self::Verdict { storage, .. } | Self::Seen { storage, .. } => Some(storage),
             Self::Unchecked | Self::Refuted { .. } => None,

@@ -67,12 +67,9 @@ pub struct SiteFacts<'a> {
 
 impl ClusterPlan {
     /// Returns the Secrets of the storages that the stage sends backups or binlogs to.
-    pub fn required_secrets(&self, stage: Stage) -> BTreeSet<RequiredSecret> {
-        self.required_secrets_on_site(stage, None)
-    }
-
-    /// Like [`Self::required_secrets`], with the names that only the `live` settings show.
-    pub fn required_secrets_on_site(
+    ///
+    /// They include the names that only the `live` settings show.
+    pub fn required_secrets(
         &self,
         stage: Stage,
         live: Option<&BackupSpec>,

@@ -149,7 +149,7 @@ impl ClusterPlan {
     }
 
     /// Returns a location that the merge adds, and that is not known to be the same on all sites.
-    pub fn find_site_dependent_location(&self) -> Option<String> {
+    pub(crate) fn find_site_dependent_location(&self) -> Option<String> {
         let written = self.cluster.backup_source.written_storages();
         self.changes_on_merge.iter().find_map(|change| {
             let BackupChange::AddStorage { name, .. } = change else {

@@ -2,10 +2,10 @@
 
 use serde_json::{Value, json};
 
-use super::controller::find_controller;
+use super::controller::{RootController, find_controller};
 use super::{
     ApplyMethod, MergeTarget, ObjectAction, PreviewOptions, RootChange, RootPreview, SecretReading,
-    preview,
+    SharedPreviewData, preview_root,
 };
 use crate::model::live::{LiveData, ReadResult};
 use crate::model::object::Object;
@@ -172,4 +172,16 @@ pub(crate) fn has_differences(preview: &RootPreview) -> bool {
             .iter()
             .any(|changes| !changes.is_empty())
     })
+}
+
+/// Previews a root that is the only one of its change.
+pub(crate) fn preview(
+    root_change: &RootChange,
+    controller: &RootController,
+    live: &LiveData,
+    options: &PreviewOptions,
+) -> RootPreview {
+    let roots = [(root_change, controller)];
+    let shared = SharedPreviewData::new(&roots, live, options);
+    preview_root(root_change, controller, live, options, &shared)
 }

@@ -23,17 +23,17 @@ pub enum ApplyMethod {
 }
 
 impl ApplyMethod {
-    pub fn is_flux(self) -> bool {
+    pub(crate) fn is_flux(self) -> bool {
         self == Self::Flux
     }
 
-    pub fn is_argo_cd(self) -> bool {
+    pub(crate) fn is_argo_cd(self) -> bool {
         matches!(self, Self::ArgoCd | Self::ArgoCdSsa)
     }
 
     /// Returns whether the API server merges the manifest into the live object. In a client-side
     /// apply, the controller computes the patch itself.
-    pub fn is_server_side(self) -> bool {
+    pub(crate) fn is_server_side(self) -> bool {
         matches!(self, Self::Flux | Self::ArgoCdSsa)
     }
 

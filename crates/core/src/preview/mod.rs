@@ -46,15 +46,17 @@ mod tests;
 pub(crate) use backup_effect::BackupEffect;
 pub use controller::namespaces::resolve_namespaces;
 pub use controller::related::related_object_to_read;
-pub use controller::target::is_different_owner;
+pub(crate) use controller::target::is_different_owner;
 pub use controller::{RootController, controller_objects_to_read, find_controller};
 pub use declared_secrets::DeclaredSecrets;
 pub(crate) use diff::field_path::pointers_overlap;
 pub use flux::release::FluxInGit;
 pub use input::{ApplyMethod, MergeTarget, PreviewOptions, RootChange, SecretReading};
-pub(crate) use outcome::NAME_POINTER;
-pub use outcome::{Basis, FieldChange, ObjectAction, ObjectPreview, RootPreview, UnsureField};
+pub use outcome::RootPreview;
+pub(crate) use outcome::{
+    Basis, FieldChange, NAME_POINTER, ObjectAction, ObjectPreview, UnsureField,
+};
 pub use release::{PredictedCluster, ReleaseChange, add_release_previews};
 pub(crate) use root::preview_each_object;
-pub use root::{objects_to_dry_run, objects_to_read, preview, preview_among};
+pub use root::{objects_to_dry_run, objects_to_read, preview_root};
 pub use shared::SharedPreviewData;

@@ -42,31 +42,31 @@ pub enum Basis {
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct FieldChange {
     /// RFC 6901 pointer to the field.
-    pub pointer: String,
+    pub(crate) pointer: String,
     /// The path for display, such as `spec.backup.storages.minio-b`.
-    pub path: String,
+    pub(crate) path: String,
     /// The value before; `None` where there was none. Redacted where it could be a secret.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub before: Option<Value>,
+    pub(crate) before: Option<Value>,
     /// The value after; `None` where there is none. Redacted where it could be a secret.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub after: Option<Value>,
+    pub(crate) after: Option<Value>,
     /// For drift: who wrote the live value and when, from `managedFields`:
     /// `kubectl-edit, 2026-11-20`.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[serde(rename = "by")]
-    pub changed_by: Option<String>,
+    pub(crate) changed_by: Option<String>,
 }
 
 /// A field whose outcome cannot be predicted.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct UnsureField {
     /// RFC 6901 pointer to the field.
-    pub pointer: String,
+    pub(crate) pointer: String,
     /// The path for display.
-    pub path: String,
+    pub(crate) path: String,
     #[serde(rename = "why")]
-    pub reason: String,
+    pub(crate) reason: String,
 }
 
 /// The preview of one object. The base commit is Git before the change, the head commit after it.
@@ -138,7 +138,7 @@ impl FieldChange {
     }
 
     /// Returns the strings to redact, apart from the two values.
-    pub fn texts_mut(&mut self) -> impl Iterator<Item = &mut String> {
+    pub(crate) fn texts_mut(&mut self) -> impl Iterator<Item = &mut String> {
         [&mut self.pointer, &mut self.path]
             .into_iter()
             .chain(&mut self.changed_by)
@@ -156,7 +156,7 @@ impl ObjectPreview {
         (self.intended_changes.iter()).filter(|change| change.pointer != NAME_POINTER)
     }
 
-    pub fn changes_mut(&mut self) -> impl Iterator<Item = &mut FieldChange> {
+    pub(crate) fn changes_mut(&mut self) -> impl Iterator<Item = &mut FieldChange> {
         self.intended_changes
             .iter_mut()
             .chain(&mut self.drift)
@@ -164,7 +164,7 @@ impl ObjectPreview {
     }
 
     /// Returns the strings to redact, apart from those in changes.
-    pub fn texts_mut(&mut self) -> impl Iterator<Item = &mut String> {
+    pub(crate) fn texts_mut(&mut self) -> impl Iterator<Item = &mut String> {
         let unsure = self
             .unsure_fields
             .iter_mut()
@@ -209,7 +209,7 @@ pub struct RootPreview {
 
 impl RootPreview {
     /// Returns whether a required read failed.
-    pub fn has_failure(&self) -> bool {
+    pub(crate) fn has_failure(&self) -> bool {
         self.errors().any(|error| error.reason.is_failure())
     }
 

@@ -21,10 +21,11 @@ use super::fixtures::{
 use super::object::{prediction, update};
 use super::{
     ApplyMethod, ObjectAction, PreviewOptions, RootController, RootPreview, SecretReading, diff,
-    preview, schema,
+    schema,
 };
 use crate::model::live::{Absence, ErrorReason, LiveData, ReadResult, RequestError};
 use crate::model::object::{Object, ObjectId};
+use crate::preview::fixtures::preview;
 
 /// Generates nested values. Maps draw from few keys, so that two values often overlap.
 fn any_value() -> impl Strategy<Value = Value> {

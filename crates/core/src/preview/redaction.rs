@@ -9,8 +9,7 @@ use sha2::Sha256;
 
 use super::diff::field_path::is_within;
 use super::origins::Origins;
-use super::phrases;
-use super::{FieldChange, ObjectPreview, SecretReading};
+use super::{FieldChange, ObjectPreview, SecretReading, phrases};
 use crate::model::finding::Finding;
 use crate::model::object::ObjectId;
 use crate::redact::{REDACTED, Redactor};

@@ -7,7 +7,6 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use super::RootChange;
 use super::controller::prune::{data_loss_warning, keep_object_hint};
 use super::diff::field_path::{FieldPath, is_within, pointers_overlap};
 use super::diff::normalize::annotation;
@@ -15,7 +14,9 @@ use super::diff::{change_at, differences, existence_changes};
 use super::identity::{find_read_result, is_same};
 use super::origins::Origins;
 use super::schema::KindSchema;
-use super::{Basis, FieldChange, ObjectAction, ObjectPreview, RootPreview, SharedPreviewData};
+use super::{
+    Basis, FieldChange, ObjectAction, ObjectPreview, RootChange, RootPreview, SharedPreviewData,
+};
 use crate::discovery::UnmanagedCluster;
 use crate::model::argo::Application;
 use crate::model::cluster::Cluster;
@@ -102,7 +103,7 @@ impl PredictedCluster {
 /// One cluster of a release in the base and head revisions. At least one side is present.
 #[derive(Debug, Clone)]
 pub struct ReleaseChange {
-    pub id: ObjectId,
+    pub(crate) id: ObjectId,
     pub(crate) before: Option<PredictedCluster>,
     pub(crate) after: Option<PredictedCluster>,
 }

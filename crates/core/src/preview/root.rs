@@ -5,11 +5,10 @@ use serde_json::Value;
 
 use super::argocd::project;
 use super::context::RootContext;
-use super::controller::RootController;
 use super::controller::apply_order::stop_after_refusal;
 use super::controller::desired::desired_object;
 use super::controller::source_check::{SourceCheck, check_source};
-use super::controller::{related, source_check, unmodelled};
+use super::controller::{RootController, related, source_check, unmodelled};
 use super::flux::{inventory, variables};
 use super::identity::{ManifestPair, find_read_result, pair_manifests};
 use super::object::preview_object;
@@ -21,18 +20,6 @@ use crate::model::finding::{Finding, ids};
 use crate::model::live::{LiveData, ReadResult, RequestError};
 use crate::model::object::{Object, ObjectId};
 use crate::suggestion::SuggestedCommand;
-
-/// Previews a single root.
-pub fn preview(
-    root_change: &RootChange,
-    controller: &RootController,
-    live: &LiveData,
-    options: &PreviewOptions,
-) -> RootPreview {
-    let roots = [(root_change, controller)];
-    let shared = SharedPreviewData::new(&roots, live, options);
-    preview_among(root_change, controller, live, options, &shared)
-}
 
 /// Previews each object of a single root on its own. Unlike [`preview`], this keeps the drift even
 /// if the controller follows a tag, a commit or another branch than the target of the merge.
@@ -48,7 +35,7 @@ pub(crate) fn preview_each_object(
 }
 
 /// Previews one of several roots. `shared` lets it detect objects that move between them.
-pub fn preview_among(
+pub fn preview_root(
     root_change: &RootChange,
     controller: &RootController,
     live: &LiveData,

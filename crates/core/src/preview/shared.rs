@@ -34,7 +34,7 @@ pub struct SharedPreviewData<'a> {
 }
 
 impl<'a> SharedPreviewData<'a> {
-    pub fn new(
+    pub(crate) fn new(
         roots: &[(&'a RootChange, &'a RootController)],
         live: &LiveData,
         options: &PreviewOptions,

@@ -30,7 +30,7 @@ pub enum KeyExpiry {
 }
 
 /// Returns a phrase such as `ends today` if a key has expired or expires soon.
-pub fn describe_key_expiry(expiry: Date, now: Timestamp) -> Option<String> {
+pub(crate) fn describe_key_expiry(expiry: Date, now: Timestamp) -> Option<String> {
     let today = now.to_zoned(TimeZone::UTC).date();
     Some(match (expiry - today).get_days() {
         ..0 => format!("ended on {expiry}"),

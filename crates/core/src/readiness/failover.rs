@@ -51,7 +51,7 @@ pub struct ProvenRecovery {
 
 impl From<ClusterPlan> for ProvenRecovery {
     fn from(mut plan: ClusterPlan) -> Self {
-        let secret_count = plan.required_secrets(Stage::Protect).len();
+        let secret_count = plan.required_secrets(Stage::Protect, None).len();
         let destination = plan
             .incident
             .map_or_default(|incident| incident.destination);
@@ -238,16 +238,9 @@ pub fn check_target_choice(config: &Config, outages: &[OutageRehearsal]) -> Opti
 
 /// Judges a storage that has no target. That is acceptable for an additional copy, such as a weekly
 /// backup on the target's server, if the cluster `has_other_recovery`.
+///
+/// A short Service name is resolved in `namespace`.
 pub fn check_missing_target(
-    spec: &BackupSpec,
-    storage: &Storage,
-    has_other_recovery: bool,
-) -> CheckResult {
-    check_missing_target_in(None, spec, storage, has_other_recovery)
-}
-
-/// Like [`check_missing_target`], with the `namespace` that completes a short Service name.
-pub fn check_missing_target_in(
     namespace: Option<&str>,
     spec: &BackupSpec,
     storage: &Storage,
@@ -328,7 +321,7 @@ mod tests {
             }))
             .unwrap();
 
-            let result = check_missing_target_in(Some("shop"), &spec, &spec.storages["a"], true);
+            let result = check_missing_target(Some("shop"), &spec, &spec.storages["a"], true);
             assert_eq!(result.state, expected, "{url}");
         }
     }

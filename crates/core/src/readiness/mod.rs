@@ -30,18 +30,18 @@ pub use access::{check_access, check_write};
 pub use drill::{DrillAssessment, DrillStanding, SiteDrills};
 pub use expiration::ExpirationFacts;
 pub use expiring_keys::warn_expiring_keys;
-pub use expiry::{KeyExpiry, check_certificate, check_key_expiry, describe_key_expiry};
-pub use expiry::{check_forge_token, check_site_token};
+pub use expiry::{
+    KeyExpiry, check_certificate, check_forge_token, check_key_expiry, check_site_token,
+};
 pub use failover::{
-    OutageRehearsal, ProvenRecovery, RehearsalError, check_missing_target, check_missing_target_in,
-    check_target_choice,
+    OutageRehearsal, ProvenRecovery, RehearsalError, check_missing_target, check_target_choice,
 };
 pub use health::Health;
 pub use new_key::{KeyRehearsal, has_key_settings};
-pub use restore::{RestoreFacts, check_paused_binlogs};
-pub use restore::{check_interrupted_restore, check_uploads};
-pub use restore_rehearsal::{RestoreRehearsal, judge_spelling, judge_spelling_with_crds};
-pub use result::{CheckKind, CheckResult, Question, Readiness};
+pub use restore::{RestoreFacts, check_interrupted_restore, check_paused_binlogs, check_uploads};
+pub use restore_rehearsal::{RestoreRehearsal, judge_spelling};
+pub(crate) use result::Question;
+pub use result::{CheckKind, CheckResult, Readiness};
 pub(crate) use schedule::{NextRun, ScheduleHistory, check_any_schedule};
 pub use schedule::{check_backup_age, check_schedules, missing_schedule};
 pub(crate) use shared_folders::FolderUser;
@@ -54,12 +54,10 @@ pub use target::{
     accepted_new_key, discount_service_probe, judge_target, judge_volume_target, unchecked_target,
     untested_target, worst_target_result,
 };
-pub use target_choice::{
-    TargetCandidate, TargetChoice, TargetObstacle, choose_target, keep_better_targets,
-};
+pub(crate) use target_choice::{TargetCandidate, keep_better_targets};
+pub use target_choice::{TargetObstacle, choose_target};
 pub use versions::{judge_versions, require_known_operator};
-pub use warnings::warn_target_on_own_server;
 pub use warnings::{
     warn_ambiguous_target, warn_damaged_backups, warn_drift, warn_excluded_from_flux,
-    warn_failing_backups, warn_missing_zone_files,
+    warn_failing_backups, warn_missing_zone_files, warn_target_on_own_server,
 };

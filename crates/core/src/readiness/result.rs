@@ -24,12 +24,12 @@ pub enum Readiness {
     NotReady,
 }
 
-impl_as_str! { Readiness:
+impl_as_str! { pub Readiness:
     Ready "ready", NotChecked "not-checked", CannotTell "cannot-tell", NotReady "not-ready"
 }
 
 impl Readiness {
-    pub const WORST_FIRST: [Self; 4] = [
+    pub(crate) const WORST_FIRST: [Self; 4] = [
         Self::NotReady,
         Self::CannotTell,
         Self::NotChecked,
@@ -53,16 +53,16 @@ impl Readiness {
 
 /// One of the two questions that `check` answers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Question {
+pub(crate) enum Question {
     Restore,
     Failover,
 }
 
-impl_as_str!(Question: Restore "restore", Failover "failover");
+impl_as_str!(pub(crate) Question: Restore "restore", Failover "failover");
 
 impl Question {
     /// Returns the worst state among the results for this question.
-    pub fn answer(self, results: &[CheckResult]) -> Readiness {
+    pub(crate) fn answer(self, results: &[CheckResult]) -> Readiness {
         results
             .iter()
             .filter(|result| result.check.question() == self)
@@ -109,7 +109,7 @@ pub enum CheckKind {
     Versions,
 }
 
-impl_as_str! { CheckKind:
+impl_as_str! { pub CheckKind:
     Backup "backup", Schedule "schedule", Binlogs "binlogs", Storage "storage",
     Target "target", Plan "plan",
     Objects "objects", Access "access", Write "write", KeyExpiry "key-expiry",
@@ -117,7 +117,7 @@ impl_as_str! { CheckKind:
 }
 
 impl CheckKind {
-    pub fn question(self) -> Question {
+    pub(crate) fn question(self) -> Question {
         match self {
             Self::Backup | Self::Schedule | Self::Binlogs | Self::Storage | Self::Versions => {
                 Question::Restore

@@ -29,11 +29,7 @@ pub struct ExpectedActivity<'a> {
 }
 
 impl<'a> ExpectedActivity<'a> {
-    /// Describes the first scheduled run that has produced no backup, unless one is in progress.
-    pub fn find_missed_run(&self) -> Option<String> {
-        self.first_missed_run().map(|run| run.describe_miss())
-    }
-
+    /// Returns the first scheduled run that has produced no backup, unless one is in progress.
     pub(crate) fn first_missed_run(&self) -> Option<NextRun<'a>> {
         let clock = BackupClock::new(self.spec, self.backups, self.now);
         let is_busy = self

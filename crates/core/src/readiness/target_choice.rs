@@ -8,9 +8,9 @@ use crate::model::finding::{Finding, Level, ids};
 /// A target that a cluster could move to.
 #[derive(Clone, Copy)]
 pub struct TargetCandidate<'a> {
-    pub rehearsal: &'a OutageRehearsal,
+    pub(crate) rehearsal: &'a OutageRehearsal,
     /// `None` if the probe has found nothing, or has not run.
-    pub probe: Option<&'a Finding>,
+    pub(crate) probe: Option<&'a Finding>,
 }
 
 /// The target to propose.
@@ -65,7 +65,7 @@ pub fn choose_target<'a>(
 
 /// Removes the candidates that are no reason to leave the target `buffer`: those that come after it
 /// in `targetOrder`, and all of them unless one is known to work.
-pub fn keep_better_targets(
+pub(crate) fn keep_better_targets(
     candidates: &mut Vec<TargetCandidate<'_>>,
     config: &Config,
     buffer: &str,

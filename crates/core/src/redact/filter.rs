@@ -329,7 +329,7 @@ impl SecretFilter {
     }
 
     /// Redacts the text of another program, such as a log or a status message.
-    pub fn redact(&mut self, text: &str) -> String {
+    pub(crate) fn redact(&mut self, text: &str) -> String {
         match self.spellings() {
             Some(spellings) => spellings.redact_quoted(text),
             None => text.to_owned(),

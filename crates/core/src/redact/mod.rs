@@ -32,14 +32,14 @@ mod spellings;
 mod template;
 
 pub(crate) use declaration::Declaration;
-pub use filter::SecretFilter;
+pub(crate) use filter::SecretFilter;
 pub use line::redact_lines;
-pub use names::is_sensitive_key;
 pub use redactor::{Redactor, redact_url_credentials};
 pub use resolved::{Resolved, redact_quoted, secret_filter, trace_sources};
 pub(crate) use resolved::{hide_in_object, serialize_quoted, serialize_resolved};
 pub use sanitize::sanitize_line;
-pub use secrets::{FORGE_TOKENS, is_secret, secret_values};
+pub(crate) use secrets::is_secret;
+pub use secrets::{FORGE_TOKENS, secret_values};
 pub(crate) use setting_fields::ADDRESS_FIELDS;
 pub(crate) use source::Source;
 
@@ -47,4 +47,4 @@ pub(crate) use source::Source;
 pub const REDACTED: &str = "***";
 /// Secrets with fewer bytes than this only match a whole text, because they would occur in most
 /// sentences.
-pub const MIN_SECRET_LENGTH: usize = 4;
+pub(crate) const MIN_SECRET_LENGTH: usize = 4;

@@ -21,7 +21,7 @@ const DESCRIPTIVE_SUFFIXES: &str =
 const TRIVIAL_VALUES: [&str; 8] = ["true", "false", "yes", "no", "on", "off", "null", "none"];
 
 /// Returns whether a field name suggests that its value is a secret or refers to one.
-pub fn is_sensitive_key(key: &str) -> bool {
+pub(crate) fn is_sensitive_key(key: &str) -> bool {
     static SENSITIVE: LazyLock<Regex> =
         LazyLock::new(|| compile(&format!("(?i){SENSITIVE_NAMES}|authorization|bearer")));
     let names_secret_object = ["secret", "secretName", "secretsName", "secretRef"].contains(&key);

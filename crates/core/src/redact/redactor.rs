@@ -42,7 +42,7 @@ impl Redactor {
     }
 
     /// Creates a redactor for all possible secrets in these Kubernetes objects.
-    pub fn from_objects<'a>(objects: impl IntoIterator<Item = &'a Value>) -> Self {
+    pub(crate) fn from_objects<'a>(objects: impl IntoIterator<Item = &'a Value>) -> Self {
         let objects: Vec<&Value> = objects.into_iter().collect();
         let assigned = helm_values::find_assigned_secrets(&objects);
         Self::new(objects.into_iter().flat_map(secret_values).chain(assigned))
@@ -67,12 +67,12 @@ impl Redactor {
     }
 
     /// Redacts a text, but keeps matches that lie entirely inside one of the `exempt_phrases`.
-    pub fn redact_except(&self, text: &str, exempt_phrases: &[&str]) -> String {
+    pub(crate) fn redact_except(&self, text: &str, exempt_phrases: &[&str]) -> String {
         line::redact_userinfo(&self.replace_known(text, exempt_phrases))
     }
 
     /// Redacts the output of another program, including anything that only looks like a credential.
-    pub fn redact_external_output(&self, text: &str) -> String {
+    pub(crate) fn redact_external_output(&self, text: &str) -> String {
         redact_lines(&self.replace_known(text, &[]))
     }
 

@@ -196,7 +196,7 @@ impl Storage {
         Resolved::at(&self.endpoint(), value)
     }
 
-    pub fn resolved_endpoint(&self) -> Resolved {
+    pub(crate) fn resolved_endpoint(&self) -> Resolved {
         self.resolved(self.endpoint())
     }
 }

@@ -29,7 +29,7 @@ pub const FORGE_TOKENS: [&str; 8] = [
 ];
 
 /// Returns whether an object is a Kubernetes Secret.
-pub fn is_secret(object: &Value) -> bool {
+pub(crate) fn is_secret(object: &Value) -> bool {
     object["kind"] == "Secret" && object["apiVersion"] == "v1"
 }
 

@@ -22,11 +22,9 @@ use crate::model::target::SecretKeyRef;
 use crate::redact::Resolved;
 use crate::suggestion::variables::require_variables;
 use crate::suggestion::{Flag, Subcommand, SuggestedCommand, placeholder};
-
 pub use options::{RestoreOptions, fill_in};
 pub use restore::{
-    CopyRestore, RestoreSource, render_copy_restore, render_copy_restore_on_site,
-    render_gap_condition, render_pitr_section,
+    CopyRestore, RestoreSource, render_copy_restore, render_gap_condition, render_pitr_section,
 };
 pub use settings::{STORED_MANIFEST_SUFFIX, StoredSettings};
 
@@ -267,14 +265,11 @@ impl CopyScript {
 
 /// Returns the script.
 ///
+/// The script stops unless it runs against `site`.
+///
 /// # Errors
 /// Fails if a value for a comment contains a control character.
-pub fn render_copy_script(copies: &CopyScript) -> anyhow::Result<String> {
-    render_copy_script_with(copies, &ScriptSite::default())
-}
-
-/// Like [`render_copy_script`], for a script that stops unless it runs against `site`.
-pub fn render_copy_script_with(copies: &CopyScript, site: &ScriptSite) -> anyhow::Result<String> {
+pub fn render_copy_script(copies: &CopyScript, site: &ScriptSite) -> anyhow::Result<String> {
     let (secret_services, forwards): (Vec<_>, Vec<_>) = (copies.remotes.iter())
         .filter(|remote| !site.local_remotes.contains(&remote.name))
         .filter_map(|remote| ForwardedRemote::new(remote, &copies.namespace))

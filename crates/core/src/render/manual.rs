@@ -37,7 +37,7 @@ pub struct PastedBlock {
 impl BlockForm {
     /// Returns whether Percona's chart creates the Secret of a storage from a key in the values.
     /// `settings` are those of the live cluster called `cluster`.
-    pub fn has_inline_keys(&self, settings: &Value, cluster: &str, storage: &str) -> bool {
+    pub(crate) fn has_inline_keys(&self, settings: &Value, cluster: &str, storage: &str) -> bool {
         let secret = &settings["storages"][storage]["s3"]["credentialsSecret"];
         *self != Self::Spec && *secret == format!("{cluster}-s3-{storage}")
     }

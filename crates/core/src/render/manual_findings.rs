@@ -64,7 +64,7 @@ fn describe_schedule_edit(change: &BackupChange) -> Option<String> {
 }
 
 /// Warns about the fields that the block leaves out.
-pub fn warn_about_omitted(paths: &[String]) -> Option<Finding> {
+pub(crate) fn warn_about_omitted(paths: &[String]) -> Option<Finding> {
     let message = format!(
         "the block leaves out `{}`, which may hold secrets",
         paths.join("`, `")

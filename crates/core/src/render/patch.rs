@@ -65,7 +65,7 @@ enum OperationKind {
 /// # Errors
 /// Refuses to move a schedule that `cluster` lacks, or to add a storage that the template cannot
 /// write.
-pub fn render_backup_patch(
+pub(crate) fn render_backup_patch(
     incident: &Incident,
     changes: &[BackupChange],
     cluster: &Cluster,

@@ -114,21 +114,6 @@ pub fn render_script(
     accounts: &[Account],
     account_namespace: &str,
     sites: &[(&str, String)],
-) -> anyhow::Result<String> {
-    render_script_with(
-        store,
-        accounts,
-        account_namespace,
-        sites,
-        &ScriptOptions::default(),
-    )
-}
-
-pub fn render_script_with(
-    store: &SecretStore,
-    accounts: &[Account],
-    account_namespace: &str,
-    sites: &[(&str, String)],
     options: &ScriptOptions,
 ) -> anyhow::Result<String> {
     let sites = sites

@@ -39,7 +39,7 @@ pub struct RestoreManifest {
 /// Returns `restore-LABEL-SCOPE-CHECKSUM`, shortened before the checksum if necessary. `scope` is an
 /// incident id or a cluster name. The checksum of the Backup's name keeps the names of restores
 /// distinct.
-pub fn restore_name(label: &str, scope: &str, backup: &str) -> String {
+pub(crate) fn restore_name(label: &str, scope: &str, backup: &str) -> String {
     // Keep the top 20 of the 32 bits, which are five hexadecimal digits.
     let suffix = format!("-{:05x}", crc32fast::hash(backup.as_bytes()) >> 12);
     let start: String = format!("restore-{label}-{scope}")
@@ -191,8 +191,13 @@ spec:
     #[test]
     fn the_rehearsed_restore_is_the_printed_one() {
         for binlogs in [None, Some("logs")] {
-            let file =
-                render_restores("db", "shop", &[restore(binlogs.unwrap_or_default(), "")], &[]).unwrap();
+            let file = render_restores(
+                "db",
+                "shop",
+                &[restore(binlogs.unwrap_or_default(), "")],
+                &[],
+            )
+            .unwrap();
             let printed =
                 crate::model::yaml::parse_documents(str::from_utf8(&file).unwrap()).unwrap();
 

@@ -6,14 +6,9 @@ use crate::model::flux::FLUX_RECONCILE;
 use crate::model::object::ObjectId;
 use crate::suggestion::{Flag, SuggestedCommand, placeholder};
 
-/// Returns [`restore_steps_on_site`] for a cluster whose context the user has to fill in.
-pub fn restore_steps(namespace: &str, cluster: &str, controller: Option<&ObjectId>) -> Vec<String> {
-    restore_steps_on_site(namespace, cluster, controller, None)
-}
-
 /// Returns the lines that accompany a printed Restore. If the `controller` that applies the cluster
-/// is not known, they cover each kind.
-pub fn restore_steps_on_site(
+/// is not known, they cover each kind. Without a `context`, the user has to fill it in.
+pub fn restore_steps(
     namespace: &str,
     cluster: &str,
     controller: Option<&ObjectId>,
@@ -101,7 +96,7 @@ mod tests {
         );
 
         assert_eq!(
-            restore_steps_on_site("shop", "db", Some(&release), Some("eu"))[3..],
+            restore_steps("shop", "db", Some(&release), Some("eu"))[3..],
             [
                 "  before: flux suspend helmrelease orders -n apps --context eu",
                 "  after:  flux resume helmrelease orders -n apps --context eu"

@@ -3,6 +3,7 @@
 //! A revert takes the old values from the patch. `values-edit.yaml` records the lines that the edit
 //! replaced, so that a revert also restores their formatting and comments.
 
+use leeward_kustomize::encoding;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use similar::{DiffTag, TextDiff};
@@ -10,7 +11,6 @@ use similar::{DiffTag, TextDiff};
 use super::yaml_edit::YamlFile;
 use super::{json_patch, template, values_text};
 use crate::failure::{Failure, refused};
-use leeward_kustomize::encoding;
 use crate::model::helm::{FileDocument, ValuesLocation};
 use crate::model::yaml;
 use crate::redact::{MIN_SECRET_LENGTH, secret_values};
@@ -138,7 +138,7 @@ impl ValuesFile<'_> {
     }
 
     /// Returns the document, with a string of values parsed.
-    pub fn read(&self, bytes: &[u8]) -> Option<Value> {
+    pub(crate) fn read(&self, bytes: &[u8]) -> Option<Value> {
         let file = YamlFile::parse_helm_values(bytes)?;
         self.location
             .expand(file.documents().get(self.document.index)?)

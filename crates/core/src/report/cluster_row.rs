@@ -26,9 +26,9 @@ pub struct ClusterRow {
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
 pub struct ClusterReadError {
     /// The error message.
-    pub message: String,
+    pub(crate) message: String,
     /// The suggested fix.
-    pub hint: Option<Hint>,
+    pub(crate) hint: Option<Hint>,
 }
 
 impl From<Failure> for ClusterReadError {

@@ -33,17 +33,17 @@ pub struct InitReport {
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct SourceReport {
-    pub path: String,
+    pub(crate) path: String,
     /// `ROOT:NAMESPACE/NAME`; null if leeward does not know the name, or cannot change the source.
-    pub cluster: Option<String>,
-    pub state: SourceState,
-    pub evidence: String,
+    pub(crate) cluster: Option<String>,
+    pub(crate) state: SourceState,
+    pub(crate) evidence: String,
 }
 
 /// Ordered by how much attention a source needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum SourceState {
+pub(crate) enum SourceState {
     Contradicted,
     Assumed,
     /// Only a person can change the source.

@@ -75,12 +75,12 @@ pub struct KeyFolder {
 /// An S3 call that was tried with the key.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct KeyCall {
-    pub operation: &'static str,
+    pub(crate) operation: &'static str,
     #[serde(rename = "answer")]
     result: CallResult,
     /// The code of the refusal, or the reason why the result is unknown.
     #[serde(rename = "why")]
-    pub reason: Option<String>,
+    pub(crate) reason: Option<String>,
 }
 
 /// A [`Permission`] without its code or reason, which the report has in a separate field.

@@ -35,6 +35,8 @@ mod verdict;
 mod withdrawal;
 mod writer;
 
+use serde::Serialize;
+
 pub use advance::{
     AdvanceOutcome, AdvanceReport, AdvanceStep, ClusterProgress, ClusterProtection, StepKind,
 };
@@ -55,45 +57,41 @@ pub use escape::escaped;
 pub use finding::FindingReport;
 pub use init::{
     FileOutcome, InitFile, InitReport, Requirement, RequirementKind, SetupStep, SourceReport,
-    SourceState,
 };
-pub use json::failure_json;
-pub use json::failure_json_with_report;
+pub use json::{failure_json, failure_json_with_report};
 pub use key::{KeyCall, KeyFolder, KeyOperation, KeyReport};
 pub use manual_steps::list_manual_steps;
 pub use next_advice::suggest_after_verify;
 pub use overview::{Overview, OverviewError, render_overview};
 pub use phrases::abbreviate_list;
 pub use plan::{
-    BuildProof, ChangedFileReport, ClusterOutcome, ClusterReport, Destination, LiveWarning,
-    ManualChange, ManualForm, ManualStep, PlanReport, ProposalReport, PullRequestResult,
-    RefusalReport, changed_lines, unified_diff,
+    BuildProof, ChangedFileReport, ClusterOutcome, ClusterReport, ManualChange, ManualForm,
+    PlanReport, ProposalReport, PullRequestResult, RefusalReport, changed_lines, unified_diff,
 };
+pub(crate) use plan::{Destination, ManualStep};
 pub use preview::{PreviewReport, PreviewSummary};
-pub use pull::new_plan_comment;
-pub use pull::{FollowUp, PullRequestBody, hold_comment};
 pub use pull::{
-    SavedEvidence, failed_destination_comment, obstacle_comment, recovery_comment, reminder_comment,
+    FollowUp, PullRequestBody, SavedEvidence, failed_destination_comment, hold_comment,
+    new_plan_comment, obstacle_comment, recovery_comment, reminder_comment,
 };
 pub use readiness::{
-    BackupHistory, BackupSummary, ClusterIdentity, ClusterReadiness, DataState, IncidentSummary,
-    ReadinessReport,
+    BackupHistory, BackupSummary, CheckReport, ClusterDrills, ClusterIdentity, ClusterReadiness,
+    IncidentSummary, ReadinessReport,
 };
-pub use readiness::{CheckReport, ClusterDrills};
 pub use revision::NamedCommit;
+pub(crate) use status::Advice;
 pub use status::{
-    Advice, IncidentGitState, IncidentStatus, LiveBackup, LiveStatus, ProposalStatus,
-    PullRequestStatus, StatusReport,
+    IncidentGitState, IncidentStatus, LiveBackup, LiveStatus, ProposalStatus, PullRequestStatus,
+    StatusReport,
 };
 pub use styled::{Style, StyledText};
 pub use user_steps::render_user_steps;
 pub use verdict::{
-    CheckedBackup, ClusterVerdict, LaterCommand, NextAdvice, VerdictListReport, VerdictReport,
-    VerifiedCluster, parse_verdict, parse_verdicts,
+    CheckedBackup, ClusterVerdict, VerdictListReport, VerdictReport, VerifiedCluster,
+    parse_verdicts,
 };
+pub(crate) use verdict::{LaterCommand, NextAdvice};
 pub use withdrawal::{RemoteRemoval, Removal, WithdrawalReport};
-
-use serde::Serialize;
 
 /// The result of a command, in every output format.
 pub trait Report: Serialize + Sized {

@@ -16,24 +16,24 @@ pub(super) mod inline;
 mod new_plan;
 mod reason;
 
+use std::collections::BTreeMap;
+
+use cluster_view::ClusterView;
 pub(super) use cluster_view::name_clusters;
+use document::Document;
 pub use evidence::SavedEvidence;
+use findings::SortedFindings;
 pub(super) use findings::describe_hint;
 pub use follow_up::FollowUp;
 pub use hold::{
     failed_destination_comment, hold_comment, obstacle_comment, recovery_comment, reminder_comment,
 };
+use inline::{code, prose};
 pub use new_plan::new_plan_comment;
-
-use std::collections::BTreeMap;
 
 use super::{BuildProof, PlanReport, PreviewReport};
 use crate::preview::ObjectAction;
 use crate::redact;
-use cluster_view::ClusterView;
-use document::Document;
-use findings::SortedFindings;
-use inline::{code, prose};
 
 /// The input for the body of a pull request.
 pub struct PullRequestBody<'a> {

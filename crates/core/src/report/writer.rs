@@ -9,12 +9,13 @@
 //!
 //! All text is escaped, so names from a repository cannot control the terminal.
 
+use textwrap::WordSplitter;
+
 use super::escape::escaped;
 use super::phrases::{abbreviate_list, group_by_ordered_key};
 use super::{Style, StyledText};
 use crate::redact;
 use crate::suggestion::Hint;
-use textwrap::WordSplitter;
 
 /// The column at which prose is wrapped.
 pub(super) const WIDTH: usize = 100;

@@ -21,7 +21,7 @@ pub enum Account {
     Advance,
 }
 
-impl_as_str!(Account: Preview "preview", Advance "advance");
+impl_as_str!(pub Account: Preview "preview", Advance "advance");
 
 impl Account {
     pub const ALL: [Self; 2] = [Self::Preview, Self::Advance];
@@ -64,7 +64,7 @@ pub fn account_namespace(project: Option<&str>) -> String {
 }
 
 /// Returns the letters and digits of `text` in lower case, with a dash between its words.
-pub fn to_label(text: &str, max_chars: usize) -> String {
+pub(crate) fn to_label(text: &str, max_chars: usize) -> String {
     let words: Vec<&str> = (text.split(|c: char| !c.is_ascii_alphanumeric()))
         .filter(|word| !word.is_empty())
         .collect();
@@ -76,8 +76,8 @@ pub fn to_label(text: &str, max_chars: usize) -> String {
 /// A namespace with database clusters, and the Secrets that `advance` reads there.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct NamespaceAccess {
-    pub name: String,
-    pub secrets: BTreeSet<String>,
+    pub(crate) name: String,
+    pub(crate) secrets: BTreeSet<String>,
 }
 
 /// Returns the namespaces of `clusters`, sorted by name. A cluster without a namespace is skipped.

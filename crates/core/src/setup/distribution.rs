@@ -5,8 +5,8 @@
 //! goes into the forge's container registry.
 
 use crate::model::config::ForgeName;
-use crate::suggestion::{Hint, quoted};
 use crate::model::raw_url::RawUrl;
+use crate::suggestion::{Hint, quoted};
 
 /// The folder of references in which each program is named by its checksum.
 pub(super) const PROGRAM_REFS: &str = "refs/programs/leeward";

@@ -15,9 +15,10 @@ mod schedule;
 mod sources;
 mod warnings;
 
-pub use access::MIN_TOKEN_DAYS;
-pub use access::has_unresolved_secret;
-pub use access::{Account, NamespaceAccess, account_namespace, namespace_access, to_label};
+pub use access::{
+    Account, MIN_TOKEN_DAYS, account_namespace, has_unresolved_secret, namespace_access,
+};
+pub(crate) use access::{NamespaceAccess, to_label};
 pub use buffer::BufferDraft;
 pub use contexts::{ContextChoice, ContextSource, Sighting, choose_contexts};
 pub use distribution::{Program, Registry};
@@ -32,5 +33,7 @@ pub use release::{InstallStatus, PinnedArchive, ReleaseUrl};
 pub use resources::ResourceCatalog;
 pub use schedule::{AdvanceSchedule, Interval, Scheduler};
 pub use sources::{FoundSource, SourceKind, combine_provenances, declare_from_sites};
-pub use warnings::{warn_deployed_top_folder, warn_ignored_schedule, warn_unwatched_clusters};
-pub use warnings::{warn_internal_storages, warn_plain_folders};
+pub use warnings::{
+    warn_deployed_top_folder, warn_ignored_schedule, warn_internal_storages, warn_plain_folders,
+    warn_unwatched_clusters,
+};

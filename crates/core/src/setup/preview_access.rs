@@ -78,7 +78,7 @@ pub(crate) struct ReadRule<'a> {
 
 impl DeployedKinds {
     /// Adds an object, unless it is a Secret or has an invalid kind.
-    pub fn add(&mut self, id: &ObjectId) {
+    pub(crate) fn add(&mut self, id: &ObjectId) {
         self.add_object(id, &ResourceCatalog::default());
     }
 

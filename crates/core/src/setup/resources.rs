@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use leeward_kustomize::Gvk;
+
 use crate::model::live::ResourceScope;
 use crate::model::name::{is_dns_label, parse_object_name};
 use crate::model::object::{Object, ObjectId, PXC_GROUP};

@@ -64,7 +64,7 @@ impl FoundSource {
     }
 
     /// Returns the remedy for a folder in which an overlay may have no effect.
-    pub fn hint(&self) -> Option<&Hint> {
+    pub(crate) fn hint(&self) -> Option<&Hint> {
         match self.provenance()? {
             Provenance::Contradicted(contradiction) if contradiction.is_applied_as_is => {
                 contradiction.refusal.hint.as_ref()

@@ -12,7 +12,7 @@ pub struct LiveRelease {
 }
 
 impl LiveRelease {
-    pub fn describe(&self) -> String {
+    pub(crate) fn describe(&self) -> String {
         format!(
             "the live Helm release `{}/{}` has its storages",
             self.entry.namespace, self.entry.release

@@ -13,17 +13,18 @@ mod release;
 mod source;
 mod verdict;
 
-pub use crate::model::declaration::Declaration;
-pub use live_release::LiveRelease;
+use evidence::LiveEvidence;
+pub(crate) use live_release::LiveRelease;
 pub use source::{FoundObjects, LiveView, RepositoryFacts, Source};
-pub use verdict::{Assumption, Basis, Contradiction, Provenance};
+pub use verdict::Provenance;
+pub(crate) use verdict::{Assumption, Basis, Contradiction};
 
+pub use crate::model::declaration::Declaration;
 use crate::model::finding::{Finding, ids};
 use crate::model::object::ObjectId;
-use evidence::LiveEvidence;
 
 /// The findings that state an assumed source.
-pub const ASSUMPTION_IDS: [&str; 4] = [
+pub(crate) const ASSUMPTION_IDS: [&str; 4] = [
     ids::CONTROLLER_ASSUMED,
     ids::HELM_RELEASE_ASSUMED,
     ids::ROOT_UNOWNED,

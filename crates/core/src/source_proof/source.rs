@@ -2,8 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::discovery::{Inventory, Owner, Root};
 use leeward_kustomize::files::Files;
+
+use crate::discovery::{Inventory, Owner, Root};
 use crate::model::cluster::Cluster;
 use crate::model::config::Config;
 use crate::model::finding::{Finding, ids};
@@ -99,7 +100,7 @@ impl<'a> Source<'a> {
     }
 
     /// Returns whether the folder has no kustomization in Git. The planner adds one in memory.
-    pub fn is_plain(&self) -> bool {
+    pub(crate) fn is_plain(&self) -> bool {
         self.root.is_plain() || !self.root.manifests.is_empty()
     }
 

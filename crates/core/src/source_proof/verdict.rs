@@ -23,11 +23,11 @@ pub enum Basis {
 #[derive(Debug, Clone, PartialEq)]
 pub struct Assumption {
     /// States the assumption. It is a warning if there is a reason to doubt it.
-    pub finding: Finding,
+    pub(crate) finding: Finding,
     /// Whether the site was read, and can neither prove the source nor rule it out.
-    pub is_unprovable: bool,
+    pub(crate) is_unprovable: bool,
     /// The only live release that has the settings of a values file without a known release.
-    pub release: Option<Box<LiveRelease>>,
+    pub(crate) release: Option<Box<LiveRelease>>,
 }
 
 /// The reason why a commit of leeward would not reach the cluster.
@@ -49,7 +49,7 @@ impl From<Finding> for Contradiction {
 
 impl Provenance {
     /// Returns the reason for the answer.
-    pub fn evidence(&self) -> &str {
+    pub(crate) fn evidence(&self) -> &str {
         match self {
             Self::Proven { evidence, .. } => evidence,
             Self::Assumed(assumption) => &assumption.finding.message,

@@ -313,12 +313,12 @@ impl SuggestedCommand {
     }
 
     /// Returns the command whose output this one reads from stdin.
-    pub fn input(&self) -> Option<&Self> {
+    pub(crate) fn input(&self) -> Option<&Self> {
         self.input.as_deref()
     }
 
     /// Returns the values that the user has to fill in, including those of the input command.
-    pub fn placeholders(&self) -> Vec<String> {
+    pub(crate) fn placeholders(&self) -> Vec<String> {
         let mut placeholders = self.input().map_or_default(Self::placeholders);
         placeholders.extend(self.arguments.placeholders());
         placeholders

@@ -115,7 +115,7 @@ pub fn writing_flags(subcommand: Subcommand) -> &'static [(&'static str, &'stati
 
 impl SuggestedCommand {
     /// Returns everything that the command can modify, or `None` if its effects are unknown.
-    pub fn writes(&self) -> Option<BTreeSet<Writes>> {
+    pub(crate) fn writes(&self) -> Option<BTreeSet<Writes>> {
         let mut writes = match self.input() {
             Some(input) => input.writes()?,
             None => BTreeSet::new(),

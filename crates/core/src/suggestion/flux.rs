@@ -4,24 +4,24 @@ use super::SuggestedCommand;
 
 impl SuggestedCommand {
     /// Returns `flux resume kustomization`, or `None` if a name would be read as a flag.
-    pub fn flux_resume_kustomization(name: &str, namespace: &str) -> Option<Self> {
+    pub(crate) fn flux_resume_kustomization(name: &str, namespace: &str) -> Option<Self> {
         flux_resume(&["kustomization"], name, namespace)
     }
 
     /// Returns `flux resume helmrelease`, or `None` if a name would be read as a flag.
-    pub fn flux_resume_helm_release(name: &str, namespace: &str) -> Option<Self> {
+    pub(crate) fn flux_resume_helm_release(name: &str, namespace: &str) -> Option<Self> {
         flux_resume(&["helmrelease"], name, namespace)
     }
 
     /// Returns the command that resets the failure count of a `HelmRelease` and upgrades it again,
     /// or `None` if a name would be read as a flag.
-    pub fn flux_retry_helm_release(name: &str, namespace: &str) -> Option<Self> {
+    pub(crate) fn flux_retry_helm_release(name: &str, namespace: &str) -> Option<Self> {
         Some(flux_command("reconcile", &["helmrelease"], name, namespace)?.switch("--reset"))
     }
 
     /// Returns `flux resume source`, or `None` for an unknown kind or a name that would be read as
     /// a flag.
-    pub fn flux_resume_source(kind: &str, name: &str, namespace: &str) -> Option<Self> {
+    pub(crate) fn flux_resume_source(kind: &str, name: &str, namespace: &str) -> Option<Self> {
         let subcommand = match kind {
             "GitRepository" => "git",
             "OCIRepository" => "oci",

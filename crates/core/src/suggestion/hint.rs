@@ -65,7 +65,7 @@ impl Hint {
     }
 
     /// Returns the free text and the arguments other than names, for redacting them in place.
-    pub fn texts_mut(&mut self) -> Vec<&mut String> {
+    pub(crate) fn texts_mut(&mut self) -> Vec<&mut String> {
         match self {
             Self::Command(command) => command
                 .values_mut()

@@ -16,7 +16,8 @@ pub(crate) mod variables;
 
 pub use arguments::{ArgumentValue, Arguments, placeholder};
 pub use command::{Subcommand, SuggestedCommand};
-pub use effects::{Writes, writing_flags};
+pub(crate) use effects::Writes;
+pub use effects::writing_flags;
 pub use flag::Flag;
 pub use hint::Hint;
 pub use quote::quoted;

@@ -30,7 +30,7 @@ pub struct ArgoApplication<'a> {
 
 impl<'a> ArgoApplication<'a> {
     /// Returns the commits that the status refers to.
-    pub fn commits(&self) -> Vec<String> {
+    pub(crate) fn commits(&self) -> Vec<String> {
         let revisions = [
             self.compared_revision(),
             self.last_sync_revision(),

@@ -36,7 +36,7 @@ pub struct FluxKustomization<'a> {
 
 impl FluxKustomization<'_> {
     /// Returns the commits that the Kustomization and its source refer to.
-    pub fn commits(&self) -> Vec<String> {
+    pub(crate) fn commits(&self) -> Vec<String> {
         let fetched_revision = self
             .source
             .map_or_default(|source| text_at(source, "/status/artifact/revision"));

@@ -29,16 +29,16 @@ pub enum SpecComparison {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DriftedField {
     /// For example `spec.backup.schedule`.
-    pub path: String,
+    pub(crate) path: String,
     /// Who wrote the live value and when: `kubectl-edit, 2026-11-20`.
-    pub changed_by: Option<String>,
+    pub(crate) changed_by: Option<String>,
 }
 
 /// A field whose applied value cannot be predicted.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct UnpredictableField {
-    pub path: String,
-    pub reason: String,
+    pub(crate) path: String,
+    pub(crate) reason: String,
 }
 
 /// Whether it is known that the controller applied the change.

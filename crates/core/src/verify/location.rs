@@ -45,7 +45,7 @@ pub fn check_location(backup: &BackupObject, storage: &Storage) -> Check {
 
 /// Describes how a backup's destination or endpoint differs from an S3 storage, as a phrase that
 /// follows the backup's name.
-pub fn location_mismatch(
+pub(crate) fn location_mismatch(
     destination: &str,
     endpoint: Option<String>,
     storage: &Storage,

@@ -34,13 +34,13 @@ pub struct ProofCriteria<'a> {
 
 impl ProofCriteria<'_> {
     /// Returns whether a backup belongs to the cluster and uses one of the storages.
-    pub fn is_on_target(&self, backup: &BackupObject) -> bool {
+    pub(crate) fn is_on_target(&self, backup: &BackupObject) -> bool {
         backup.cluster == self.cluster && self.storages.contains(&backup.storage)
     }
 
     /// Returns whether a backup [is on target](Self::is_on_target) and was made with the change in
     /// place. It may still run or have failed.
-    pub fn covers(&self, backup: &BackupObject) -> bool {
+    pub(crate) fn covers(&self, backup: &BackupObject) -> bool {
         self.is_on_target(backup) && self.outdated_reason(backup).is_none()
     }
 
@@ -69,7 +69,7 @@ impl ProofCriteria<'_> {
     }
 
     /// Explains why a backup does not prove the change, as a phrase that follows its name.
-    pub fn rejection_reason(&self, backup: &BackupObject) -> Option<String> {
+    pub(crate) fn rejection_reason(&self, backup: &BackupObject) -> Option<String> {
         if let Some(reason) = self.unrelated_reason(backup) {
             return Some(reason);
         }
@@ -98,7 +98,7 @@ impl ProofCriteria<'_> {
     }
 
     /// Returns whether a successful backup reports another location than Git declares.
-    pub fn is_misplaced(&self, backup: &BackupObject) -> bool {
+    pub(crate) fn is_misplaced(&self, backup: &BackupObject) -> bool {
         let storage = self
             .spec
             .storages

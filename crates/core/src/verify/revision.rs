@@ -16,7 +16,7 @@ pub enum ContainsChange {
 
 /// Extracts the commit id from `main@sha1:<id>`, `sha1:<id>`, `main/<id>` or a bare id.
 /// Returns `None` for anything else, such as the digest of an OCI artifact.
-pub fn commit_id(revision: &str) -> Option<&str> {
+pub(crate) fn commit_id(revision: &str) -> Option<&str> {
     if revision.contains("sha256:") {
         return None;
     }

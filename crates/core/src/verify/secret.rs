@@ -11,7 +11,7 @@ use crate::redact::Resolved;
 use crate::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
 
 /// The keys that the operator reads (docs/internals/operator.md 8).
-pub const REQUIRED_SECRET_KEYS: [&str; 2] = ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"];
+pub(crate) const REQUIRED_SECRET_KEYS: [&str; 2] = ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"];
 
 /// A Secret that a storage refers to.
 #[derive(Debug, Clone, PartialEq)]
@@ -261,7 +261,7 @@ mod tests {
             (Outcome::CannotTell, message)
         );
         assert_eq!(
-            check.hint_text().as_deref(),
+            check.hint.as_ref().map(ToString::to_string).as_deref(),
             Some("grant verb `get` on `secrets` in namespace `pxc`")
         );
     }

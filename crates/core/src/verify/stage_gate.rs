@@ -19,20 +19,20 @@ const MUST_PASS: [CheckName; 5] = [
 ];
 
 /// Returns whether a check blocks the next stage even if it is only inconclusive.
-pub fn must_pass(check: CheckName) -> bool {
+pub(crate) fn must_pass(check: CheckName) -> bool {
     MUST_PASS.contains(&check)
 }
 
 /// A check that blocks the next stage.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum BlockingCheck {
+pub(crate) enum BlockingCheck {
     /// The verdict does not include this check.
     Missing(CheckName),
     NotPassed(CheckName, Outcome),
 }
 
 /// Returns the first check that blocks the next stage, if any.
-pub fn find_blocking_check(checks: &[(CheckName, Outcome)]) -> Option<BlockingCheck> {
+pub(crate) fn find_blocking_check(checks: &[(CheckName, Outcome)]) -> Option<BlockingCheck> {
     for &(name, outcome) in checks {
         if matches!(outcome, Outcome::Failed | Outcome::Waiting) {
             return Some(BlockingCheck::NotPassed(name, outcome));
@@ -62,7 +62,7 @@ pub fn find_blocking_check(checks: &[(CheckName, Outcome)]) -> Option<BlockingCh
 }
 
 impl Verdict {
-    pub fn allows_next_stage(&self) -> bool {
+    pub(crate) fn allows_next_stage(&self) -> bool {
         let checks: Vec<(CheckName, Outcome)> = self
             .checks
             .iter()

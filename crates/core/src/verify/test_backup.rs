@@ -221,12 +221,9 @@ impl TestBackup<'_> {
     ///
     /// It has no finalizer, so deleting it keeps the data. Its annotations stop Flux and Argo CD
     /// from pruning it.
-    pub fn manifest(&self, name: &str) -> (ObjectId, Value) {
-        self.manifest_after(name, &[])
-    }
-
-    /// Like [`Self::manifest`], with a deadline that suits the cluster's `earlier` Backups.
-    pub fn manifest_after(&self, name: &str, earlier: &[BackupObject]) -> (ObjectId, Value) {
+    ///
+    /// Its deadline suits the cluster's `earlier` Backups.
+    pub fn manifest(&self, name: &str, earlier: &[BackupObject]) -> (ObjectId, Value) {
         let mut spec = json!({"pxcCluster": self.criteria.cluster, "storageName": self.storage});
         let deadlines = [
             ("startingDeadlineSeconds", STARTING_DEADLINE_SECONDS),

@@ -37,7 +37,7 @@ pub enum CheckName {
     Binlogs,
 }
 
-impl_as_str! { CheckName:
+impl_as_str! { pub CheckName:
     Merged "merged", Applied "applied", Intended "intended", Observed "observed", Secret "secret", Lock "lock",
     Collector "collector", Backup "backup", Location "place", Objects "objects", Binlogs "binlogs"
 }
@@ -70,7 +70,7 @@ impl Outcome {
     }
 }
 
-impl_as_str!(Outcome: Passed "passed", CannotTell "cannot tell", Waiting "waiting", Failed "failed");
+impl_as_str!(pub Outcome: Passed "passed", CannotTell "cannot tell", Waiting "waiting", Failed "failed");
 
 /// The result of one check.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -87,11 +87,6 @@ pub struct Check {
 }
 
 impl Check {
-    /// Returns the hint as it is printed.
-    pub fn hint_text(&self) -> Option<String> {
-        self.hint.as_ref().map(Hint::to_string)
-    }
-
     pub fn passed(name: CheckName, message: impl Into<String>) -> Self {
         Self {
             name,
@@ -129,7 +124,7 @@ impl Check {
     }
 
     /// Returns an inconclusive check for a failed read of `subject`.
-    pub fn unread(name: CheckName, subject: &str, error: &RequestError) -> Self {
+    pub(crate) fn unread(name: CheckName, subject: &str, error: &RequestError) -> Self {
         Self {
             hint: error.hint.clone(),
             ..Self::cannot_tell(name, format!("{subject} was not read: {}", error.message))
@@ -137,14 +132,14 @@ impl Check {
     }
 
     #[must_use]
-    pub fn hint(mut self, hint: impl Into<Hint>) -> Self {
+    pub(crate) fn hint(mut self, hint: impl Into<Hint>) -> Self {
         self.hint = Some(hint.into());
         self
     }
 
     /// Sets the hint if one is given, and otherwise keeps the current one.
     #[must_use]
-    pub fn optional_hint(self, hint: Option<impl Into<Hint>>) -> Self {
+    pub(crate) fn optional_hint(self, hint: Option<impl Into<Hint>>) -> Self {
         match hint {
             Some(hint) => self.hint(hint),
             None => self,

@@ -14,7 +14,7 @@ static BUGS: LazyLock<Vec<KnownBug>> = LazyLock::new(|| {
     serde_yaml::from_str(include_str!("bugs.yaml")).expect("the tests parse the table")
 });
 
-pub fn known_bugs() -> &'static [KnownBug] {
+pub(crate) fn known_bugs() -> &'static [KnownBug] {
     &BUGS
 }
 
@@ -22,16 +22,16 @@ pub fn known_bugs() -> &'static [KnownBug] {
 #[derive(Debug, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub struct KnownBug {
-    pub source: String,
-    pub symptom: String,
-    pub jobs: Vec<Job>,
+    pub(crate) source: String,
+    pub(crate) symptom: String,
+    pub(crate) jobs: Vec<Job>,
     #[serde(default, deserialize_with = "parse_version")]
-    pub since: Option<Version>,
+    pub(crate) since: Option<Version>,
     #[serde(default, deserialize_with = "parse_version")]
-    pub fixed: Option<Version>,
+    pub(crate) fixed: Option<Version>,
     #[serde(default)]
     follows_cr_version: bool,
-    pub workaround: Option<String>,
+    pub(crate) workaround: Option<String>,
     #[serde(default)]
     pub(crate) log: Vec<Vec<String>>,
     pub(super) condition: Option<Condition>,

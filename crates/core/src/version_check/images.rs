@@ -19,7 +19,7 @@ pub enum Series {
     V84,
 }
 
-impl_as_str!(Series: V57 "5.7", V80 "8.0", V84 "8.4");
+impl_as_str!(pub Series: V57 "5.7", V80 "8.0", V84 "8.4");
 
 impl Series {
     /// Parses a version of MySQL, such as `8.0.42-33.1`.

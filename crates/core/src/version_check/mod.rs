@@ -13,7 +13,7 @@ mod setup;
 #[cfg(test)]
 mod tests;
 
-pub use bugs::{KnownBug, known_bugs};
+pub(crate) use bugs::{KnownBug, known_bugs};
 pub use crd::Crds;
 pub use images::Series;
 pub use operator::{DeclaredOperator, may_declare_operator};
@@ -27,7 +27,7 @@ use crate::model::version::Version;
 
 impl Setup<'_> {
     /// Compares the versions of the parts with each other.
-    pub fn check_versions(&self) -> Vec<Finding> {
+    pub(crate) fn check_versions(&self) -> Vec<Finding> {
         let mut findings = images::check(self);
         findings.extend(operator::check_known(self.versions));
         findings.extend(operator::check_cr_version(self.versions));
@@ -36,7 +36,7 @@ impl Setup<'_> {
     }
 
     /// Reports the known bugs whose condition the settings meet.
-    pub fn check_bugs(&self) -> Vec<Finding> {
+    pub(crate) fn check_bugs(&self) -> Vec<Finding> {
         known_bugs()
             .iter()
             .filter(|bug| {

@@ -9,22 +9,22 @@ mod unmanaged;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::ConnectedCluster;
-use super::cluster_lookup::{NamespacedName, cluster_hint};
 use leeward_adapters::errors::to_external_failure;
+use leeward_adapters::kubernetes::KubeOptions;
+use leeward_adapters::threads::parallel;
 use leeward_core::failure::refused;
 use leeward_core::fleet::Fleet;
-use leeward_adapters::kubernetes::KubeOptions;
 use leeward_core::model::cluster::{Cluster, ClusterId};
 use leeward_core::model::config::Config;
 use leeward_core::model::placement::Placement;
 use leeward_core::report::ClusterRow;
+
+use super::ConnectedCluster;
+use super::cluster_lookup::{NamespacedName, cluster_hint};
 use crate::state::Sites;
 use crate::state::deployment::SurveyedFleet;
 use crate::state::unread::{UnreadReason, UnreadSource, live_cluster_keys};
-use leeward_adapters::threads::parallel;
 use site::{FoundCluster, GitIndex, Site};
-
 pub(crate) use unmanaged::{ListedCluster, SiteListing, UnlistedSite};
 
 /// The most connections to one API server.

@@ -3,15 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::Context as _;
-
 use leeward_adapters::errors::{to_external_failure, with_hint};
+use leeward_adapters::kubernetes::{KubeClient, KubeOptions};
 use leeward_core::failure::{Failure, external, hint_of, refused};
 use leeward_core::fleet::{Fleet, IdentityMismatch, context_hint};
-use leeward_adapters::kubernetes::{KubeClient, KubeOptions};
 use leeward_core::model::cluster::ClusterId;
 use leeward_core::model::live::ErrorReason;
 use leeward_core::model::observed::ClusterState;
 use leeward_core::report::ClusterRow;
+
 use crate::state::sites::cluster_lookup;
 use crate::state::unread::{UnreadReason, UnreadSource, live_cluster_keys};
 use crate::state::{Sites, sites};

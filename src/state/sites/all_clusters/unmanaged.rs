@@ -3,18 +3,19 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use super::site::{FoundCluster, Site};
-use super::{AllClusters, group_by_context};
-use leeward_core::fleet::Fleet;
 use leeward_adapters::kubernetes::KubeOptions;
+use leeward_adapters::threads::parallel;
+use leeward_core::fleet::Fleet;
 use leeward_core::model::cluster::ClusterId;
 use leeward_core::model::config::Config;
 use leeward_core::model::live::RequestError;
 use leeward_core::model::observed::{BackupObject, ClusterState, NamespaceBackups};
+
+use super::site::{FoundCluster, Site};
+use super::{AllClusters, group_by_context};
 use crate::state::Sites;
 use crate::state::sites::cluster_lookup::read_with_backups;
 use crate::state::unread::{UnreadSource, live_cluster_keys};
-use leeward_adapters::threads::parallel;
 
 /// The result of listing the sites.
 #[derive(Default)]

@@ -3,9 +3,9 @@
 
 use std::collections::BTreeMap;
 
+use leeward_adapters::errors::to_failure;
 use leeward_core::advance::controller::{Diagnosed, NewIncident, Targets};
 use leeward_core::advance::{Progress, Reason, buffer_flags};
-use leeward_adapters::errors::to_failure;
 use leeward_core::failure::refused;
 use leeward_core::model::backup::Storage;
 use leeward_core::model::everest::everest_advice;
@@ -16,6 +16,7 @@ use leeward_core::readiness::{
 };
 use leeward_core::report::{DiagnosisReport, FindingReport, ManualChange};
 use leeward_core::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand};
+
 use crate::workflow::advance::observer::Observer;
 use crate::workflow::advance::proposal_spec::{ProposalSpec, RescueSpec};
 use crate::workflow::advance::run_log::RunLog;

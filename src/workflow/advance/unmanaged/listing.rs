@@ -3,6 +3,7 @@
 use leeward_adapters::errors::to_failure;
 use leeward_core::model::finding::{Finding, ids};
 use leeward_core::report::FindingReport;
+
 use crate::state::sites::SiteListing;
 use crate::workflow::advance::proposal_spec::ProposalSpec;
 use crate::workflow::advance::run_log::RunLog;

@@ -6,14 +6,10 @@ mod listing;
 
 use std::collections::BTreeMap;
 
-use super::facts::read_and_decide;
-use super::failures::report_error;
-use super::observer::Observer;
-use super::run_log::RunLog;
-use super::snapshot::Snapshot;
-use super::subject::Subject;
 use leeward_core::advance::controller::{Decision, Step};
-use leeward_core::advance::{AdvanceState, Progress, Protection, ProtectionState, Reason, has_symptoms};
+use leeward_core::advance::{
+    AdvanceState, Progress, Protection, ProtectionState, Reason, has_symptoms,
+};
 use leeward_core::model::cluster::Cluster;
 use leeward_core::model::finding::{Finding, ids};
 use leeward_core::model::live::ErrorReason;
@@ -22,9 +18,15 @@ use leeward_core::next_step::full_backup_command;
 use leeward_core::plan::LiveRecords;
 use leeward_core::report::{ClusterProgress, ClusterProtection, FindingReport};
 use leeward_core::suggestion::Subcommand;
+
+use super::facts::read_and_decide;
+use super::failures::report_error;
+use super::observer::Observer;
+use super::run_log::RunLog;
+use super::snapshot::Snapshot;
+use super::subject::Subject;
 use crate::workflow::recovery::WatchedCluster;
 use change::ChangePlanner;
-
 pub(super) use listing::UnmanagedClusters;
 
 /// A cluster whose settings and Backups were read.

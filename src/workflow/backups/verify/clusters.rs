@@ -3,23 +3,22 @@
 use std::collections::BTreeSet;
 
 use anyhow::Context as _;
-
-use super::LiveSource;
 use leeward_adapters::errors::to_external_failure;
+use leeward_adapters::kubernetes::KubeOptions;
+use leeward_adapters::threads::parallel;
 use leeward_core::failure::refused;
 use leeward_core::fleet::Fleet;
-use leeward_adapters::kubernetes::KubeOptions;
 use leeward_core::model::cluster::ClusterId;
-use crate::state::Declared;
+use leeward_core::suggestion::{Flag, Subcommand, SuggestedCommand, placeholder};
+
+use super::LiveSource;
 use crate::state::deployment::SurveyedFleet;
 use crate::state::sites::cluster_lookup::{self, NamespacedName};
 use crate::state::sites::{
     AllClusters, BackupCache, Connection, LiveCluster, Observation, access_for,
 };
 use crate::state::unread::UnreadSource;
-use crate::state::{Sites, Workspace};
-use leeward_core::suggestion::{Flag, Subcommand, SuggestedCommand, placeholder};
-use leeward_adapters::threads::parallel;
+use crate::state::{Declared, Sites, Workspace};
 
 /// A cluster to verify.
 pub(super) struct SelectedCluster {

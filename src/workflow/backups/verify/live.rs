@@ -2,12 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::clusters::{self, SelectedCluster, Selection};
-use super::{LiveSource, VerificationOutcome, VerificationRequest};
 use leeward_adapters::errors::to_external_failure;
+use leeward_adapters::kubernetes::{KubeClient, ReadDetail, ReadRequest};
 use leeward_core::failure::{Failure, refused};
 use leeward_core::integrity::{Restorability, Unchecked};
-use leeward_adapters::kubernetes::{KubeClient, ReadDetail, ReadRequest};
 use leeward_core::model::backup::{BackupSpec, Storage};
 use leeward_core::model::live::{ErrorReason, ReadResult};
 use leeward_core::model::object::{BACKUP_KIND, ObjectId, PXC_GROUP};
@@ -17,11 +15,13 @@ use leeward_core::redact::Resolved;
 use leeward_core::report::{
     BackupVerificationReport, CheckedCluster, ClusterVerification, SkippedBackup, VerifiedBackup,
 };
-use crate::state::files;
+use leeward_core::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
+
+use super::clusters::{self, SelectedCluster, Selection};
+use super::{LiveSource, VerificationOutcome, VerificationRequest};
 use crate::state::sites::LiveCluster;
 use crate::state::unread::UnreadSource;
-use crate::state::{Sites, Workspace};
-use leeward_core::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
+use crate::state::{Sites, Workspace, files};
 use crate::workflow::backups::check_storage_names;
 use crate::workflow::shared::integrity::{BackupChecker, StorageKeys, uses_role};
 

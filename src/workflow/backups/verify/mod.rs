@@ -11,9 +11,9 @@ mod search;
 mod url;
 
 use leeward_core::integrity::IntegrityVerdict;
-use crate::state::Workspace;
 use leeward_core::suggestion::Flag;
 
+use crate::state::Workspace;
 pub(crate) use live::{suggest_full_backup, verify_connected};
 pub(crate) use outcome::VerificationOutcome;
 pub(crate) use request::{LiveSource, UrlSource, VerificationRequest, VerificationSource};

@@ -3,10 +3,11 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use super::restores::RestoreRequest;
 use leeward_adapters::kubernetes::KubeOptions;
 use leeward_core::model::port_forward::SiteAccess;
 use leeward_core::suggestion::{Arguments, Subcommand, SuggestedCommand};
+
+use super::restores::RestoreRequest;
 use crate::workflow::shared::integrity::CheckOptions;
 
 pub(crate) struct VerificationRequest {

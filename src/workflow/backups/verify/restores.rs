@@ -5,8 +5,7 @@
 
 use std::path::PathBuf;
 
-use serde_json::{Value, json};
-
+use leeward_adapters::s3::{AddressingStyle, Bucket, S3Location, TlsTrust};
 use leeward_core::failure::{Failure, external, refused};
 use leeward_core::integrity::ReplayObstacle;
 use leeward_core::model::backup::Storage;
@@ -18,8 +17,9 @@ use leeward_core::render::copy::{
 };
 use leeward_core::render::restore::comment_out_later_documents;
 use leeward_core::report::{BackupVerificationReport, VerifiedBackup};
-use leeward_adapters::s3::{AddressingStyle, Bucket, S3Location, TlsTrust};
 use leeward_core::suggestion::{Flag, Hint, placeholder};
+use serde_json::{Value, json};
+
 use crate::workflow::shared::output_files::{self, OutputKind};
 
 const MAX_STORED_MANIFEST_BYTES: usize = 1 << 20;
@@ -171,16 +171,19 @@ impl RestoreWriter<'_> {
             Err(_) => String::new(),
         };
 
-        let manifest = render_copy_restore(&CopyRestore {
-            description: &backup.destination.escape_debug().to_string(),
-            comments: &comments,
-            namespace: &namespace,
-            cluster: &cluster,
-            backup: &backup.destination,
-            object_prefix,
-            source: &RestoreSource::new(&storage, &backup.storage),
-            options: &stored.map_or_else(RestoreOptions::default, |stored| stored.options),
-        })?;
+        let manifest = render_copy_restore(
+            &CopyRestore {
+                description: &backup.destination.escape_debug().to_string(),
+                comments: &comments,
+                namespace: &namespace,
+                cluster: &cluster,
+                backup: &backup.destination,
+                object_prefix,
+                source: &RestoreSource::new(&storage, &backup.storage),
+                options: &stored.map_or_else(RestoreOptions::default, |stored| stored.options),
+            },
+            None,
+        )?;
         Ok(manifest + &ending)
     }
 

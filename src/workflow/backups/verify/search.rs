@@ -4,9 +4,9 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
+use leeward_adapters::s3::Bucket;
 use leeward_core::integrity::{FolderContents, UploadTimes, binlog_key_prefix, enclosing_backup};
 use leeward_core::model::live::{ErrorReason, RequestError};
-use leeward_adapters::s3::Bucket;
 
 /// Limits the search in a bucket that has mostly other data.
 const MAX_FOLDERS: usize = 2000;
@@ -63,8 +63,7 @@ impl SearchResult {
         // A folder can have millions of binlogs, so only their times are kept.
         let prefix = binlog_key_prefix(folder);
         let mut binlogs = UploadTimes::default();
-        let listing =
-            bucket.list_folder_matching(folder, |object| !binlogs.add(&prefix, object))?;
+        let listing = bucket.list_folder(folder, |object| !binlogs.add(&prefix, object))?;
         let contents = FolderContents::from_listing(&listing.objects, &listing.subfolders);
         if contents.is_backup && !folder.is_empty() {
             self.backups.insert(folder.to_owned());

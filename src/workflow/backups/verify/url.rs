@@ -4,24 +4,24 @@ use std::collections::BTreeSet;
 use std::rc::Rc;
 
 use anyhow::Context as _;
-
-use super::request::UrlSource;
-use super::restores::RestoreWriter;
-use super::search::{SearchResult, search};
-use super::{VerificationOutcome, VerificationRequest};
+use leeward_adapters::kubernetes::PortForwards;
+use leeward_adapters::s3::{Bucket, S3Credentials, S3Location, TlsTrust, cloud_credentials};
 use leeward_core::failure::{Failure, external, refused};
 use leeward_core::integrity::{
     Binlog, DeletedObjects, FoundBackup, FoundCluster, RestoreVersions, Unchecked, UploadTimes,
     backup_start_time, cluster_in_name, pair_with_binlogs,
 };
-use leeward_adapters::kubernetes::PortForwards;
 use leeward_core::model::live::{ErrorReason, RequestError};
 use leeward_core::report::{
     BackupVerificationReport, CheckedCluster, ClusterVerification, VerifiedBackup,
 };
-use leeward_adapters::s3::{Bucket, S3Credentials, S3Location, TlsTrust, cloud_credentials};
-use crate::state::files;
 use leeward_core::suggestion::{Flag, Hint, placeholder};
+
+use super::request::UrlSource;
+use super::restores::RestoreWriter;
+use super::search::{SearchResult, search};
+use super::{VerificationOutcome, VerificationRequest};
+use crate::state::files;
 use crate::workflow::shared::integrity::{
     BinlogFolder, CheckOptions, InspectedBackup, read_binlogs_for,
 };
@@ -251,7 +251,7 @@ fn open_bucket(
     request: &VerificationRequest,
 ) -> Result<Bucket, Failure> {
     let open = |keys: &S3Credentials| {
-        Bucket::open_via(
+        Bucket::open(
             forwards,
             location,
             keys,

@@ -5,11 +5,14 @@
 
 use std::collections::BTreeMap;
 
+use leeward_adapters::kubernetes::{ContainerInstance, KubeClient, LogRequest};
+use leeward_core::diagnose::{
+    ContainerLogId, FailedRead, Log, Observed, OperatorLogFilter, PodRole,
+};
+use leeward_core::model::live::{ErrorReason, RequestError};
+
 use super::super::bundle::BundleWriter;
 use super::super::log_sink::LogSink;
-use leeward_core::diagnose::{ContainerLogId, FailedRead, Log, Observed, OperatorLogFilter, PodRole};
-use leeward_adapters::kubernetes::{ContainerInstance, KubeClient, LogRequest};
-use leeward_core::model::live::{ErrorReason, RequestError};
 
 /// Only this many of the newest logs are read.
 const MAX_LOGS: usize = 60;

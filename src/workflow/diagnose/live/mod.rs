@@ -9,11 +9,11 @@ mod objects;
 mod secrets;
 
 use jiff::Timestamp;
+use leeward_core::diagnose::{ClusterSnapshot, Log, Observed};
 
 use super::bundle::BundleWriter;
 use super::stored_backups::ClusterAccess;
 use super::{DiagnosisOptions, DiagnosisSubject};
-use leeward_core::diagnose::{ClusterSnapshot, Log, Observed};
 use crate::state::sites::ConnectedCluster;
 use crate::workflow::shared::integrity::StorageSecrets;
 

@@ -5,21 +5,21 @@
 
 use std::collections::BTreeSet;
 
-use serde_json::Value;
-
+use leeward_adapters::kubernetes::{KubeClient, ListRequest, ReadDetail, ReadRequest};
 use leeward_core::diagnose::{
     BACKUPS_LABEL, ClusterSnapshot, FailedRead, JOBS_LABEL, LEASE_LABEL, Observed, PodRole,
 };
 use leeward_core::failure::refused;
 use leeward_core::integrity::OPERATOR_SELECTOR;
-use leeward_adapters::kubernetes::{KubeClient, ListRequest, ReadDetail, ReadRequest};
 use leeward_core::model::backup::Storage;
 use leeward_core::model::live::{Absence, ErrorReason, ReadResult, RequestError};
 use leeward_core::model::object::{BACKUP_KIND, ObjectId, PXC_GROUP, PXC_KIND, RESTORE_KIND};
 use leeward_core::model::observed::PodState;
 use leeward_core::next_step::diagnose::diagnose_log_file;
-use crate::state::sites::cluster_lookup;
 use leeward_core::suggestion::{Flag, Hint, placeholder};
+use serde_json::Value;
+
+use crate::state::sites::cluster_lookup;
 
 /// The API group of pods, events and volume claims.
 const CORE_GROUP: &str = "";

@@ -2,13 +2,14 @@
 
 use std::collections::BTreeSet;
 
+use leeward_adapters::kubernetes::KubeClient;
 use leeward_core::diagnose::{FailedRead, Observed};
 use leeward_core::integrity::RestoreVersions;
-use leeward_adapters::kubernetes::KubeClient;
 use leeward_core::model::backup::Storage;
 use leeward_core::model::live::ErrorReason;
 use leeward_core::model::observed::ClusterState;
 use leeward_core::redact::Resolved;
+
 use crate::state::sites::ClusterStorages;
 use crate::workflow::shared::integrity::{StorageSecrets, read_secrets};
 

@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use leeward_core::model::backup::{BackupSpec, Storage};
+
 use crate::state::files;
 use crate::workflow::diagnose::ProbeOptions;
 use crate::workflow::shared::integrity::{StorageKeys, StorageSecrets};

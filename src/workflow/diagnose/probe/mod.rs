@@ -9,22 +9,21 @@ mod failing_storage;
 mod storages;
 
 use jiff::Timestamp;
+use leeward_adapters::kubernetes::PortForwards;
+use leeward_adapters::s3::{self, S3Location, StorageProbe, TlsTrust, probe};
+use leeward_core::diagnose::{self, Log, Observed, PROBE_LOG_NAME};
+use leeward_core::failure::refused;
+use leeward_core::model::backup::Storage;
+use leeward_core::suggestion::{Flag, Hint, placeholder};
 
 use super::input::LogInput;
 use super::shared_reads::SharedReads;
 use super::{DiagnosisSubject, ProbeOptions};
-use leeward_core::diagnose::{self, Log, Observed, PROBE_LOG_NAME};
-use leeward_core::failure::refused;
-use leeward_adapters::kubernetes::PortForwards;
-use leeward_core::model::backup::Storage;
-use leeward_adapters::s3::{self, S3Location, StorageProbe, TlsTrust, probe_via};
 use crate::state::files::{keys_from_environment, read_ca_file, read_keys};
-use leeward_core::suggestion::{Flag, Hint, placeholder};
 use crate::workflow::shared::integrity::StorageSecrets;
+pub(super) use credentials::load_keys;
 use credentials::{NO_KEY, find_file};
 use storages::{ProbedCluster, probe_storages};
-
-pub(super) use credentials::load_keys;
 
 pub(super) fn probe_url(
     forwards: &PortForwards,
@@ -51,7 +50,7 @@ pub(super) fn probe_url(
     };
 
     let send = |request: &StorageProbe| {
-        probe_via(
+        probe(
             forwards,
             std::slice::from_ref(request),
             options.timeout,

@@ -1,9 +1,7 @@
 //! Probes all storages of a cluster in parallel under one deadline, each with its own settings.
 
 use jiff::Timestamp;
-
-use super::credentials::{NO_KEY, load_keys};
-use super::{failing_storage, test_object_name};
+use leeward_adapters::s3::{S3Location, StorageProbe, UnsupportedStorage, probe};
 use leeward_core::diagnose::{Log, error_lines, probe_log_name};
 use leeward_core::failure::{Failure, refused, usage};
 use leeward_core::model::backup::{BackupSpec, Storage};
@@ -12,8 +10,10 @@ use leeward_core::model::name::closest_name;
 use leeward_core::model::port_forward::SiteAccess;
 use leeward_core::model::probe::{ProbeFinding, ProbeLog};
 use leeward_core::next_step::diagnose::URL_PLACEHOLDER;
-use leeward_adapters::s3::{S3Location, StorageProbe, UnsupportedStorage, probe_via};
 use leeward_core::suggestion::{ArgumentValue, Flag, Hint, placeholder};
+
+use super::credentials::{NO_KEY, load_keys};
+use super::{failing_storage, test_object_name};
 use crate::workflow::diagnose::input::LogInput;
 use crate::workflow::diagnose::shared_reads::SharedReads;
 use crate::workflow::diagnose::{DiagnosisSubject, ProbeOptions};
@@ -69,7 +69,7 @@ pub(super) fn probe_storages(
 
     let results = match &shared.probes {
         Some(cache) => cache.probe(&requests, options.timeout, now),
-        None => probe_via(shared.workspace.forwards(), &requests, options.timeout, now),
+        None => probe(shared.workspace.forwards(), &requests, options.timeout, now),
     };
 
     let mut probes = Vec::new();

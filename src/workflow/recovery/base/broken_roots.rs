@@ -3,16 +3,17 @@
 
 use std::collections::BTreeSet;
 
-use super::PlanContext;
+use leeward_adapters::errors::{clone_error, with_hint};
 use leeward_core::discovery;
 use leeward_core::discovery::remote::localize;
-use leeward_adapters::errors::{clone_error, with_hint};
 use leeward_core::failure::FailureKind;
 use leeward_core::model::finding::Finding;
 use leeward_core::model::selector::Selector;
+use leeward_core::suggestion::Flag;
+
+use super::PlanContext;
 use crate::state::deployment::{BrokenRoot, root_mentions, uses_helm_charts};
 use crate::state::unread::UnreadSource;
-use leeward_core::suggestion::Flag;
 use crate::workflow::recovery::selection::unmanaged::live_plan_command;
 
 impl PlanContext<'_> {

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use super::PlanContext;
 use leeward_core::model::cluster::ClusterId;
 use leeward_core::model::finding::{Finding, ids};
 use leeward_core::model::incident::Incident;
+
+use super::PlanContext;
 use crate::state::incidents::read_closed_incidents;
 
 /// The incidents by the root of their cluster, or the reason why the history is unreadable.

@@ -6,8 +6,6 @@
 use std::collections::BTreeSet;
 
 use anyhow::Context as _;
-
-use super::PlanContext;
 use leeward_core::discovery::{IncidentFile, Root};
 use leeward_core::failure::{Failure, refused};
 use leeward_core::lifecycle::{BufferLinks, has_resume_stage};
@@ -15,6 +13,8 @@ use leeward_core::model::cluster::Cluster;
 use leeward_core::model::finding::{Finding, ids};
 use leeward_core::model::incident::{FoundIncident, Incident, Stage};
 use leeward_core::model::path::RepoPath;
+
+use super::PlanContext;
 use crate::state::incidents::{describe_misplaced, is_overlay_folder};
 
 /// Returns the incidents in leeward's folders, and findings about files that only look like

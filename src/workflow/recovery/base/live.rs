@@ -4,13 +4,14 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::{BuiltRoot, PlanContext};
 use leeward_core::discovery::Root;
 use leeward_core::model::cluster::Cluster;
 use leeward_core::model::incident::FoundIncident;
 use leeward_core::model::path::RepoPath;
 use leeward_core::model::placement::assign_sites;
 use leeward_core::plan::LiveRecords;
+
+use super::{BuiltRoot, PlanContext};
 use crate::state::incidents::IncidentBranches;
 
 impl PlanContext<'_> {

@@ -4,24 +4,25 @@ use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
-use super::incidents::parse_incidents;
-use super::root::LoadedRoot;
-use super::{BuiltRoot, PlanContext};
 use leeward_adapters::builder::Builder;
-use leeward_core::discovery::{CreatedKustomization, Root};
 use leeward_adapters::git::Tree;
+use leeward_adapters::threads::parallel;
+use leeward_core::discovery::{CreatedKustomization, Root};
 use leeward_core::model::config::{self, Config};
 use leeward_core::model::finding::{Finding, ids};
 use leeward_core::model::path::RepoPath;
 use leeward_core::model::placement::assign_sites;
 use leeward_core::model::selector::Selector;
+use leeward_core::suggestion::{Flag, Hint};
+
+use super::incidents::parse_incidents;
+use super::root::LoadedRoot;
+use super::{BuiltRoot, PlanContext};
 use crate::state::changes::FileChanges;
 use crate::state::config::{config_or_warning, uncommitted_config};
 use crate::state::deployment::{BrokenRoot, RootResults};
 use crate::state::incidents::Incidents;
 use crate::state::{Deployment, Workspace};
-use leeward_core::suggestion::{Flag, Hint};
-use leeward_adapters::threads::parallel;
 use crate::workflow::recovery::request::RecoveryRequest;
 use crate::workflow::recovery::selection::requested_incident::RequestedIncident;
 

@@ -24,28 +24,27 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use anyhow::Context as _;
-
-use super::overlay::removal::OverlayHost;
-use super::request::RecoveryRequest;
-use super::selection::requested_incident::RequestedIncident;
 use leeward_adapters::builder::{BuildOutput, Builder};
+use leeward_adapters::git::{Base, Repository};
 use leeward_core::discovery::{self, Inventory, Root};
 use leeward_core::failure::{Failure, refused};
-use leeward_adapters::git::{Base, Repository};
-use leeward_kustomize::files::{Entry, Files};
 use leeward_core::model::cluster::{Cluster, ClusterId};
 use leeward_core::model::config::Config;
 use leeward_core::model::finding::Finding;
 use leeward_core::model::incident::FoundIncident;
 use leeward_core::model::path::RepoPath;
+use leeward_core::suggestion::{Flag, Hint};
+use leeward_kustomize::files::{Entry, Files};
+
+use super::overlay::removal::OverlayHost;
+use super::request::RecoveryRequest;
+use super::selection::requested_incident::RequestedIncident;
 use crate::state::changes::FileChanges;
 use crate::state::deployment::{BrokenRoot, ReaderIndex};
 use crate::state::incidents::IncidentBranches;
 use crate::state::sites::Observations;
 use crate::state::unread::UnreadSource;
 use crate::state::{Deployment, ProbeCache, Workspace};
-use leeward_core::suggestion::{Flag, Hint};
-
 pub(super) use load::named_roots;
 
 /// A root and its build output.

@@ -2,11 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use super::PlanContext;
-use leeward_core::fleet::Fleet;
 use leeward_adapters::kubernetes::KubeOptions;
+use leeward_core::fleet::Fleet;
 use leeward_core::model::cluster::ClusterId;
 use leeward_core::redact::secret_filter;
+
+use super::PlanContext;
 use crate::state::sites::Observations;
 
 impl PlanContext<'_> {

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use super::PlanContext;
 use leeward_adapters::builder::Extent;
 use leeward_core::failure::{FailureKind, kind_of};
 use leeward_core::model::cluster::ClusterId;
@@ -11,6 +10,8 @@ use leeward_core::model::name::IncidentId;
 use leeward_core::model::path::RepoPath;
 use leeward_core::render::json_patch;
 use leeward_core::render::overlay::OVERLAY_FILES;
+
+use super::PlanContext;
 use crate::state::changes::with_changes;
 use crate::workflow::recovery::overlay::removal::remove_overlays;
 

@@ -5,15 +5,16 @@ use std::sync::Arc;
 use leeward_adapters::builder::{BuildOutput, Builder, Extent};
 use leeward_core::discovery::Root;
 use leeward_core::failure::{Failure, hint_of, refused};
-use leeward_kustomize::files::Files;
 use leeward_core::model::cluster::Cluster;
 use leeward_core::model::finding::{Finding, ids};
 use leeward_core::model::path::RepoPath;
 use leeward_core::redact;
+use leeward_core::suggestion::{Flag, Hint};
+use leeward_kustomize::files::Files;
+
 use crate::state::Deployment;
 use crate::state::changes::FileChanges;
 use crate::state::deployment::{apply_flux_changes, build_manifests, read_clusters};
-use leeward_core::suggestion::{Flag, Hint};
 use crate::workflow::recovery::plain_folder::{
     Conversion, check_nested_incidents, convert_root, is_refusal,
 };

@@ -6,12 +6,13 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::PlanContext;
 use leeward_adapters::kubernetes::KubeOptions;
 use leeward_core::model::cluster::{Cluster, ClusterId};
 use leeward_core::model::incident::Incident;
 use leeward_core::model::placement::Placement;
 use leeward_core::model::server_id::{ServerId, SiteId};
+
+use super::PlanContext;
 use crate::state::sites::Observations;
 
 /// The time limit for reading the clusters outside a plan. They are needed only for a warning, so a

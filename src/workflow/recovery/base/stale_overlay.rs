@@ -3,14 +3,15 @@
 //! An overlay is the patch that an incident merged for a cluster. It goes stale if the cluster's
 //! manifests are edited so that the patch no longer applies.
 
-use super::PlanContext;
-use super::root::LoadedRoot;
 use leeward_adapters::builder::Extent;
 use leeward_core::discovery::Root;
 use leeward_core::model::cluster::Cluster;
 use leeward_core::model::finding::{Finding, ids};
 use leeward_core::model::incident::Stage;
 use leeward_core::render::rebase::rebase_patch;
+
+use super::PlanContext;
+use super::root::LoadedRoot;
 use crate::state::changes::{FileChanges, with_changes};
 use crate::state::deployment::read_clusters;
 use crate::workflow::recovery::overlay::removal::{OverlayHost, remove_overlay};

@@ -6,7 +6,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{BuiltRoot, PlanContext};
 use leeward_adapters::builder::Extent;
 use leeward_core::discovery::Root;
 use leeward_core::failure::{Failure, FailureKind, kind_of, refused};
@@ -15,9 +14,11 @@ use leeward_core::model::incident::{FoundIncident, IncidentCluster, Stage};
 use leeward_core::model::name::IncidentId;
 use leeward_core::model::path::RepoPath;
 use leeward_core::render::overlay::OVERLAY_FILES;
+use leeward_core::suggestion::{Flag, Hint};
+
+use super::{BuiltRoot, PlanContext};
 use crate::state::changes::{FileChanges, with_changes};
 use crate::state::deployment::read_clusters;
-use leeward_core::suggestion::{Flag, Hint};
 use crate::workflow::recovery::overlay::removal::remove_overlays;
 
 /// The base without the overlays that one incident has for the selected clusters.

@@ -7,6 +7,7 @@ use leeward_core::model::path::RepoPath;
 use leeward_core::model::selector::Selector;
 use leeward_core::model::target::Target;
 use leeward_core::plan::{PlanSubject, selection};
+
 use crate::workflow::recovery::ProvenChanges;
 use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::recovery::request::RecoveryRequest;

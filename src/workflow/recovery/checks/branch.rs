@@ -3,11 +3,12 @@
 //!
 //! To "prove" files is to build them and compare the result with the plan.
 
-use leeward_core::failure::refused;
 use leeward_adapters::git::{Commit, Repository};
-use leeward_kustomize::files::Files;
+use leeward_core::failure::refused;
 use leeward_core::plan::ClusterPlan;
 use leeward_core::suggestion::SuggestedCommand;
+use leeward_kustomize::files::Files;
+
 use crate::workflow::recovery::Recovery;
 use crate::workflow::recovery::overlay::proof::prove_plans;
 use crate::workflow::recovery::plain_folder::build_branch_roots;
@@ -72,7 +73,11 @@ impl Recovery {
     ///
     /// # Errors
     /// Refuses if their edits change the planned settings.
-    pub(crate) fn prove_edited_branch(&self, files: &dyn Files, tip: &Commit) -> anyhow::Result<()> {
+    pub(crate) fn prove_edited_branch(
+        &self,
+        files: &dyn Files,
+        tip: &Commit,
+    ) -> anyhow::Result<()> {
         self.prove_files(files, tip, UnrelatedChanges::Allowed)
     }
 

@@ -1,14 +1,15 @@
 //! Repeats the proof with Helm for the roots that were built without their `helmCharts`.
 
 use leeward_adapters::builder::{BuildOutput, Builder, Extent};
-use leeward_core::discovery::Root;
 use leeward_adapters::errors::to_failure;
+use leeward_core::discovery::Root;
 use leeward_core::failure::refused;
-use leeward_kustomize::files::Files;
 use leeward_core::model::finding::{Finding, ids};
 use leeward_core::model::object::Object;
 use leeward_core::plan::Plan;
 use leeward_core::redact::{redact_quoted, redact_url_credentials};
+use leeward_kustomize::files::Files;
+
 use crate::state::changes::{FileChanges, with_changes};
 use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::recovery::plans_by_root::group_by_root;

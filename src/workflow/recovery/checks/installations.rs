@@ -6,6 +6,7 @@
 //! branch does not receive the merged change.
 
 use leeward_core::plan::{Plan, check_instances, check_revisions, warn_shared_root};
+
 use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::recovery::base::instances::find_multiple_instances;
 

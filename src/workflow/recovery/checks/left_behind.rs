@@ -5,14 +5,15 @@
 
 use std::collections::BTreeSet;
 
-use leeward_core::discovery::Inventory;
 use leeward_adapters::errors::to_failure;
+use leeward_adapters::threads::parallel;
+use leeward_core::discovery::Inventory;
 use leeward_core::model::cluster::ClusterId;
 use leeward_core::model::finding::{Finding, ids};
 use leeward_core::plan::Plan;
 use leeward_core::plan::selection::{OldStorage, UnselectedCluster};
+
 use crate::state::unread::{UnreadReason, UnreadSource};
-use leeward_adapters::threads::parallel;
 use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::recovery::base::instances::find_multiple_instances;
 use crate::workflow::recovery::base::root::LoadedRoot;

@@ -9,8 +9,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use leeward_adapters::builder::{BuildOutput, Builder, Extent};
 use leeward_core::discovery::Root;
 use leeward_core::failure::refused;
-use leeward_kustomize::files::Files;
-use leeward_kustomize::restrict::Restrictor;
 use leeward_core::model::backup::BackupSpec;
 use leeward_core::model::cluster::{Cluster, ClusterId};
 use leeward_core::model::finding::{Finding, ids};
@@ -18,6 +16,9 @@ use leeward_core::model::helm::Installer;
 use leeward_core::model::object::ObjectId;
 use leeward_core::model::path::RepoPath;
 use leeward_core::plan::Plan;
+use leeward_kustomize::files::Files;
+use leeward_kustomize::restrict::Restrictor;
+
 use crate::state::changes::FileChanges;
 use crate::state::deployment::read_clusters;
 use crate::workflow::recovery::base::PlanContext;

@@ -12,6 +12,7 @@ use leeward_core::model::cluster::ClusterId;
 use leeward_core::model::path::RepoPath;
 use leeward_core::plan::Plan;
 use leeward_core::suggestion::Flag;
+
 use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::recovery::request::RecoveryRequest;
 

@@ -3,16 +3,16 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::Value;
-
-use super::writer::{Edits, PermanentWriter, Strategy, changes_backup_spec};
 use leeward_core::failure::refused;
-use leeward_kustomize::{Cache, Options, build};
 use leeward_core::model::object::ObjectId;
 use leeward_core::model::path::RepoPath;
 use leeward_core::render::merge_patch::{MergePatch, SCHEDULE_RENAMES};
 use leeward_core::render::variables::find_replaced;
 use leeward_core::render::yaml_edit::{YamlFile, apply_difference};
+use leeward_kustomize::{Cache, Options, build};
+use serde_json::Value;
+
+use super::writer::{Edits, PermanentWriter, Strategy, changes_backup_spec};
 use crate::state::changes::{FileChanges, read_with_changes, with_changes};
 
 impl PermanentWriter<'_> {
@@ -169,10 +169,10 @@ pub(super) fn find_object(objects: &[Value], id: &ObjectId) -> Option<usize> {
 
 #[cfg(test)]
 mod tests {
+    use leeward_core::model::object::{PXC_GROUP, PXC_KIND};
     use serde_json::json;
 
     use super::*;
-    use leeward_core::model::object::{PXC_GROUP, PXC_KIND};
 
     #[test]
     fn finds_a_cluster_by_longest_name_then_namespace_unless_ambiguous() {

@@ -14,6 +14,10 @@ mod writer;
 use std::collections::BTreeMap;
 
 use anyhow::Context as _;
+use leeward_core::failure::{FailureKind, kind_of, refused};
+use leeward_core::model::name::IncidentId;
+use leeward_core::model::path::RepoPath;
+use leeward_core::plan::{ClusterPlan, Plan, keep_storages};
 
 use super::ProvenChanges;
 use super::base::PlanContext;
@@ -21,10 +25,6 @@ use super::base::without_incident::BaseWithoutIncident;
 use super::overlay::editor::{PlannedOverlay, PlannedRoot, RootEditor};
 use super::overlay::removal::remove_overlays;
 use super::plans_by_root::group_by_root;
-use leeward_core::failure::{FailureKind, kind_of, refused};
-use leeward_core::model::name::IncidentId;
-use leeward_core::model::path::RepoPath;
-use leeward_core::plan::{ClusterPlan, Plan, keep_storages};
 use crate::state::changes::FileChanges;
 use storage_references::explain_kept_storages;
 use writer::{PermanentWriter, ProofFailed, WrittenCluster};

@@ -2,10 +2,6 @@
 //! manifest cannot be edited. They become a patch file in the cluster's root (deployed folder).
 
 use anyhow::Context as _;
-use serde::Deserialize as _;
-use serde_json::Value;
-
-use super::writer::{Edits, PermanentWriter, Strategy};
 use leeward_core::discovery::kustomization::Kustomization;
 use leeward_core::model::cluster::{Cluster, ClusterId};
 use leeward_core::model::incident::FoundIncident;
@@ -16,6 +12,10 @@ use leeward_core::render::merge_patch::MergePatch;
 use leeward_core::render::overlay::{ActivationMethod, lenient_patch_target, patch_target};
 use leeward_core::render::variables::find_replaced;
 use leeward_core::render::yaml_edit::{self, KustomizationItem};
+use serde::Deserialize as _;
+use serde_json::Value;
+
+use super::writer::{Edits, PermanentWriter, Strategy};
 use crate::state::changes::{FileChanges, read_with_changes};
 use crate::workflow::recovery::overlay::removal::{deactivate_overlay, is_removed};
 

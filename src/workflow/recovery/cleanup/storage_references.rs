@@ -3,13 +3,13 @@
 //! The storage would be gone once kustomize has applied `patches`. A later build step, such as
 //! `replacements`, may still refer to it. This module finds the files with such references.
 
-use serde_json::Value;
-
 use leeward_core::discovery::kustomization::Kustomization;
 use leeward_core::model::finding::{Finding, ids};
 use leeward_core::model::path::RepoPath;
 use leeward_core::plan::{BackupChange, ClusterPlan};
 use leeward_core::suggestion::{Flag, Subcommand, SuggestedCommand, placeholder};
+use serde_json::Value;
+
 use crate::workflow::recovery::base::PlanContext;
 
 /// The fields of a kustomization that run after `patches` and can read or write any field.

@@ -1,8 +1,5 @@
 //! Makes the changes of an overlay permanent in the Helm values that it has patched.
 
-use serde_json::{Value, json};
-
-use super::writer::{Edits, PermanentWriter, Strategy, changes_backup_spec};
 use leeward_core::model::cluster::Cluster;
 use leeward_core::model::json_pointer;
 use leeward_core::model::path::RepoPath;
@@ -12,6 +9,9 @@ use leeward_core::render::overlay::ActivationMethod;
 use leeward_core::render::values_text;
 use leeward_core::render::variables::find_replaced;
 use leeward_core::render::yaml_edit::{YamlFile, apply_difference};
+use serde_json::{Value, json};
+
+use super::writer::{Edits, PermanentWriter, Strategy, changes_backup_spec};
 use crate::state::changes::{FileChanges, read_with_changes};
 
 impl PermanentWriter<'_> {

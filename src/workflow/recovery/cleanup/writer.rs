@@ -7,16 +7,16 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use anyhow::Context as _;
-
-use super::patch::PendingPatch;
 use leeward_adapters::builder::Extent;
 use leeward_core::failure::{FailureKind, kind_of, refused};
 use leeward_core::model::finding::{Finding, ids};
 use leeward_core::model::path::RepoPath;
 use leeward_core::plan::{BackupChange, ClusterPlan};
 use leeward_core::render::overlay::ActivationMethod;
-use crate::state::changes::FileChanges;
 use leeward_core::suggestion::{Subcommand, SuggestedCommand};
+
+use super::patch::PendingPatch;
+use crate::state::changes::FileChanges;
 use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::recovery::overlay::editor::{RebuiltCluster, RootEditor};
 

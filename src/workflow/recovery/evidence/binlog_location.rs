@@ -2,8 +2,8 @@
 //! the events that make its GTID cache stale.
 
 use jiff::Timestamp;
-
 use leeward_adapters::kubernetes::{ListRequest, ReadDetail, ReadRequest};
+use leeward_adapters::s3::Bucket;
 use leeward_core::model::backup::Storage;
 use leeward_core::model::incident::Stage;
 use leeward_core::model::live::{ErrorReason, RequestError};
@@ -14,7 +14,7 @@ use leeward_core::plan::{
     BinlogCache, BinlogEvidence, CacheFile, ClusterHistory, FinishedRestore, LocationState,
     PlanSubject, cache_key,
 };
-use leeward_adapters::s3::Bucket;
+
 use crate::state::sites::ClusterStorages;
 use crate::workflow::shared::integrity::StorageKeys;
 

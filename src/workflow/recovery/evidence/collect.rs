@@ -8,14 +8,14 @@
 use std::collections::BTreeMap;
 
 use jiff::Timestamp;
-
-use super::live_backups::{BackupLookup, LiveBackups};
-use super::overlay_history::read_overlay_history;
 use leeward_core::model::cluster::ClusterId;
 use leeward_core::model::incident::Stage;
 use leeward_core::plan::{BackupProof, PlanSubject};
-use crate::state::incidents::find_backup_bounds;
 use leeward_core::verify::{BackupRequirement, check_without_api_server};
+
+use super::live_backups::{BackupLookup, LiveBackups};
+use super::overlay_history::read_overlay_history;
+use crate::state::incidents::find_backup_bounds;
 use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::recovery::selection::incident::ResolvedIncident;
 

@@ -4,14 +4,14 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use jiff::Timestamp;
-
-use super::live_backups::LiveBackups;
 use leeward_core::model::backup::Storage;
 use leeward_core::model::finding::Finding;
 use leeward_core::model::incident::{Action, Stage};
 use leeward_core::model::setting::Setting;
 use leeward_core::plan::{ClusterPlan, Plan, has_same_host};
 use leeward_core::readiness::{accepted_new_key, untested_target};
+
+use super::live_backups::LiveBackups;
 use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::shared::integrity::StorageKeys;
 use crate::workflow::shared::probes::{DestinationTest, Prober, RunClock, map_by_server};

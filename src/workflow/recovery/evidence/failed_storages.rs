@@ -4,13 +4,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
-
-use super::live_backups::{BackupLookup, LiveBackups};
 use leeward_core::model::cluster::Cluster;
 use leeward_core::model::incident::Incident;
 use leeward_core::model::observed::BackupState;
 use leeward_core::model::server_id::ServerId;
 use leeward_core::plan::{PriorStorageFailure, StorageRecovery};
+
+use super::live_backups::{BackupLookup, LiveBackups};
 use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::recovery::selection::incident::ResolvedIncident;
 

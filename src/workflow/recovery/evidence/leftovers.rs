@@ -1,13 +1,13 @@
 //! Reviews the Backups that hold up a cleanup, and the binlogs in the storages that it removes.
 
 use jiff::Timestamp;
-
-use super::live_backups::LiveBackups;
 use leeward_core::backups::{DeletionPlan, IncidentFacts};
 use leeward_core::model::backup::Storage;
 use leeward_core::model::finding::{Finding, Level, ids};
 use leeward_core::model::live::{ErrorReason, RequestError};
 use leeward_core::plan::{ClusterPlan, Plan, PlanSubject};
+
+use super::live_backups::LiveBackups;
 use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::shared::deletions::{BinlogFolder, DeletionReader};
 use crate::workflow::shared::integrity::{BackupChecker, CheckOptions, StorageKeys};

@@ -6,7 +6,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use anyhow::Context as _;
-
 use leeward_core::failure::{Failure, refused};
 use leeward_core::model::backup::BackupSpec;
 use leeward_core::model::cluster::{Cluster, ClusterId};
@@ -14,9 +13,10 @@ use leeward_core::model::incident::{Action, Stage};
 use leeward_core::model::observed::{BackupObject, ClusterState, Meta};
 use leeward_core::model::version::VersionRules;
 use leeward_core::plan::{PlanSubject, has_storages_of_git};
+use leeward_core::suggestion::{Flag, Hint, placeholder};
+
 use crate::state::Declared;
 use crate::state::sites::{LiveCluster, Observation, Observations, Unobserved, access_for};
-use leeward_core::suggestion::{Flag, Hint, placeholder};
 use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::recovery::base::instances::find_multiple_instances;
 use crate::workflow::recovery::request::SavedVerdict;

@@ -1,8 +1,10 @@
 //! Checks in the buckets whether the new endpoint of a repair leads to the existing backups.
 
 use jiff::Timestamp;
-
-use leeward_core::integrity::{FolderContents, binlog_key_prefix, binlog_start_time, cluster_in_name};
+use leeward_adapters::s3::Bucket;
+use leeward_core::integrity::{
+    FolderContents, binlog_key_prefix, binlog_start_time, cluster_in_name,
+};
 use leeward_core::model::backup::Storage;
 use leeward_core::model::live::{ErrorReason, RequestError};
 use leeward_core::model::observed::BackupState;
@@ -10,9 +12,9 @@ use leeward_core::model::setting::Setting;
 use leeward_core::plan::{
     AddressEvidence, PlanSubject, StorageScope, find_other_server, has_same_host, shares_setting,
 };
-use leeward_adapters::s3::Bucket;
-use crate::state::sites::ClusterStorages;
 use leeward_core::verify::BackupDestination;
+
+use crate::state::sites::ClusterStorages;
 use crate::workflow::shared::integrity::StorageKeys;
 
 /// Compares the old and the new endpoint for one cluster.
@@ -90,7 +92,7 @@ impl EndpointCheck<'_> {
         let open = |storage: &Storage| keys.open(self.cluster, storage, &bucket, self.now);
         let list_backups = |bucket: Bucket| -> Result<Vec<String>, RequestError> {
             let binlogs = binlog_key_prefix(&folder);
-            let listing = bucket.list_folder_matching(&folder, |object| {
+            let listing = bucket.list_folder(&folder, |object| {
                 binlog_start_time(&binlogs, &object.key).is_none()
             })?;
             let contents = FolderContents::from_listing(&listing.objects, &listing.subfolders);

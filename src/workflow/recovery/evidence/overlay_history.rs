@@ -3,8 +3,9 @@
 use leeward_adapters::git::{Base, Repository};
 use leeward_core::model::incident::FoundIncident;
 use leeward_core::redact::sanitize_line;
-use crate::state::incidents::overlay_digest;
 use leeward_core::verify::{OverlayHistory, VerdictClaim};
+
+use crate::state::incidents::overlay_digest;
 
 /// Compares the overlay in the base with the one that was verified. For a verdict without a digest,
 /// the digest is computed from its commit.

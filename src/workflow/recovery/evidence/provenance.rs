@@ -2,13 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use super::live_backups::LiveBackups;
 use leeward_core::model::cluster::ClusterId;
 use leeward_core::model::incident::Action;
 use leeward_core::source_proof::{Provenance, Source};
+use leeward_core::suggestion::{Flag, SuggestedCommand};
+
+use super::live_backups::LiveBackups;
 use crate::state::sites::{Observations, access_for};
 use crate::state::source_proof::Provenances;
-use leeward_core::suggestion::{Flag, SuggestedCommand};
 use crate::workflow::recovery::base::PlanContext;
 
 /// Returns for each cluster whether the files that leeward would change really deploy it. A site is

@@ -2,15 +2,15 @@
 //! and whether a new endpoint has the existing backups.
 
 use jiff::Timestamp;
-
-use super::live_backups::{BackupLookup, LiveBackups};
-use super::new_endpoint::EndpointCheck;
 use leeward_core::model::incident::{Action, Stage};
 use leeward_core::model::location::canonical_endpoint;
 use leeward_core::model::observed::ClusterState;
 use leeward_core::model::setting::Setting;
 use leeward_core::model::target_entry::TargetEntry;
 use leeward_core::plan::{ClusterReadiness, PlanSubject, ReadinessSource};
+
+use super::live_backups::{BackupLookup, LiveBackups};
+use super::new_endpoint::EndpointCheck;
 use crate::state::sites::access_for;
 use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::recovery::selection::incident::ResolvedIncident;

@@ -6,23 +6,25 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
-
-use super::destination::{DestinationEvidence, test_destinations};
-use super::live_backups::LiveBackups;
 use leeward_adapters::errors::to_failure;
-use leeward_core::failure::Failure;
 use leeward_adapters::kubernetes::{KubeClient, ListRequest, ListResult, ReadDetail, ReadRequest};
+use leeward_adapters::s3::S3Credentials;
+use leeward_core::failure::Failure;
 use leeward_core::model::backup::Storage;
 use leeward_core::model::cluster::ClusterId;
 use leeward_core::model::incident::Stage;
 use leeward_core::model::live::{ErrorReason, ReadResult, RequestError};
 use leeward_core::model::object::{Object, ObjectId, PXC_GROUP, RESTORE_KIND};
 use leeward_core::model::observed::BackupObject;
-use leeward_core::plan::{ClusterPlan, Plan, RequiredSecret, SecretContent, SecretState, SiteFacts};
+use leeward_core::plan::{
+    ClusterPlan, Plan, RequiredSecret, SecretContent, SecretState, SiteFacts,
+};
 use leeward_core::render::proof::produced_secrets;
-use leeward_adapters::s3::S3Credentials;
-use crate::state::sites::{ClusterStorages, Observation, access_for};
 use leeward_core::verify::{has_dependencies, warn_blocking_dependency};
+
+use super::destination::{DestinationEvidence, test_destinations};
+use super::live_backups::LiveBackups;
+use crate::state::sites::{ClusterStorages, Observation, access_for};
 use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::shared::integrity::StorageKeys;
 
@@ -249,7 +251,7 @@ impl<'a> SiteReader<'a> {
     ) -> BTreeSet<RequiredSecret> {
         let state = observation.state.as_ref().ok();
         let live = state.and_then(|state| state.backup().ok());
-        plan.required_secrets_on_site(self.stage, live.as_ref())
+        plan.required_secrets(self.stage, live.as_ref())
     }
 
     /// Returns the Flux objects that deploy a cluster and have `spec.dependsOn` in Git.

@@ -6,14 +6,14 @@
 use std::collections::BTreeSet;
 
 use jiff::Timestamp;
-
-use super::binlog_location::LocationReader;
-use super::live_backups::{BackupLookup, LiveBackups};
 use leeward_core::integrity::{CheckedBackup, Restorability};
 use leeward_core::model::backup::Storage;
 use leeward_core::model::incident::Stage;
 use leeward_core::model::observed::{BackupObject, BackupState};
 use leeward_core::plan::{BackupProof, PlanSubject, find_next_binlog_storage};
+
+use super::binlog_location::LocationReader;
+use super::live_backups::{BackupLookup, LiveBackups};
 use crate::state::sites::{ClusterStorages, LiveCluster};
 use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::shared::integrity::{BackupChecker, CheckOptions, StorageKeys};

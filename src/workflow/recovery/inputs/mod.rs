@@ -9,6 +9,18 @@ use std::path::PathBuf;
 
 use anyhow::Context as _;
 use jiff::Timestamp;
+use leeward_core::failure::usage;
+use leeward_core::model::cluster::Cluster;
+use leeward_core::model::incident::{Action, Incident, Stage};
+use leeward_core::model::name::parse_object_name;
+use leeward_core::model::object::Object;
+use leeward_core::model::server_id::ServerMatch;
+use leeward_core::model::target::Target;
+use leeward_core::plan::{
+    self, BackupProof, BinlogEvidence, PlanSubject, PriorStorageFailure, RepairFacts,
+};
+use leeward_core::render::proof::produced_secrets;
+use leeward_core::suggestion::{Flag, Hint};
 
 use super::base::without_incident::BaseWithoutIncident;
 use super::base::{BuiltRoot, PlanContext};
@@ -22,19 +34,7 @@ use super::evidence::storage_reader::attach_storage_evidence;
 use super::request::RecoveryRequest;
 use super::selection::incident::ResolvedIncident;
 use super::selection::selected::SelectedCluster;
-use leeward_core::failure::usage;
-use leeward_core::model::cluster::Cluster;
-use leeward_core::model::incident::{Action, Incident, Stage};
-use leeward_core::model::name::parse_object_name;
-use leeward_core::model::object::Object;
-use leeward_core::model::server_id::ServerMatch;
-use leeward_core::model::target::Target;
-use leeward_core::plan::{
-    self, BackupProof, BinlogEvidence, PlanSubject, PriorStorageFailure, RepairFacts,
-};
-use leeward_core::render::proof::produced_secrets;
 use crate::state::config::work_tree_config_with_target;
-use leeward_core::suggestion::{Flag, Hint};
 use secrets::{find_renamed_secrets, secrets_in_other_namespaces};
 use target::resolve_target;
 use written_storages::read_written_storages;

@@ -3,8 +3,6 @@
 //! The target has to suit the action: a failover or a move needs S3, and a buffer needs volumes.
 
 use anyhow::Context as _;
-use serde_json::Value;
-
 use leeward_core::failure::{Failure, refused, usage};
 use leeward_core::model::cluster::Cluster;
 use leeward_core::model::incident::{Action, FoundIncident, Incident, Stage};
@@ -14,6 +12,8 @@ use leeward_core::plan::selection::ChosenAction;
 use leeward_core::plan::target_from_patch;
 use leeward_core::render::json_patch;
 use leeward_core::suggestion::{Flag, Hint, placeholder};
+use serde_json::Value;
+
 use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::recovery::selection::incident::ResolvedIncident;
 

@@ -1,14 +1,14 @@
 //! Reads the storages of a cluster as Git has them, before variables are substituted.
 
 use anyhow::Context as _;
-use serde_json::Value;
-
-use super::target::read_overlay_operations;
 use leeward_core::model::backup::Storage;
 use leeward_core::model::cluster::{Cluster, ClusterId};
 use leeward_core::model::location_template::WrittenStorages;
 use leeward_core::model::name::IncidentId;
 use leeward_core::model::yaml;
+use serde_json::Value;
+
+use super::target::read_overlay_operations;
 use crate::workflow::recovery::base::{BuiltRoot, PlanContext};
 
 /// Collects the storages of `cluster` with their variables unsubstituted, and the records of the

@@ -3,12 +3,9 @@
 use std::collections::BTreeMap;
 
 use anyhow::Context as _;
-use serde_json::Value;
-
-use super::definition::Definition;
+use leeward_adapters::kubernetes::{KubeClient, KubeOptions};
 use leeward_core::failure::{Failure, external, refused};
 use leeward_core::fleet::Fleet;
-use leeward_adapters::kubernetes::{KubeClient, KubeOptions};
 use leeward_core::model::cluster::{Cluster, ClusterId};
 use leeward_core::model::live::{ReadResult, RequestError};
 use leeward_core::model::object::{Object, PXC_KIND};
@@ -16,8 +13,11 @@ use leeward_core::model::observed::ClusterState;
 use leeward_core::model::path::RepoPath;
 use leeward_core::model::selector::Selector;
 use leeward_core::plan::LiveRecords;
-use crate::state::sites::{check_identity, cluster_lookup, cluster_request};
 use leeward_core::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
+use serde_json::Value;
+
+use super::definition::Definition;
+use crate::state::sites::{check_identity, cluster_lookup, cluster_request};
 use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::recovery::evidence::provenance::has_other_source;
 

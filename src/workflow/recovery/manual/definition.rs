@@ -6,6 +6,7 @@ use leeward_core::discovery::{ClusterOrigin, Tool, UnmanagedCluster};
 use leeward_core::model::cluster::Cluster;
 use leeward_core::model::object::Object;
 use leeward_core::render::manual::BlockForm;
+
 use crate::workflow::recovery::base::PlanContext;
 
 /// The pointer to the backup settings in the values of Percona's chart.

@@ -15,6 +15,25 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use jiff::Timestamp;
+use leeward_adapters::errors::to_failure;
+use leeward_adapters::kubernetes::KubeOptions;
+use leeward_core::failure::{Failure, refused, usage};
+use leeward_core::model::cluster::{Cluster, ClusterId};
+use leeward_core::model::deployer::Deployer;
+use leeward_core::model::everest::everest_advice;
+use leeward_core::model::finding::Level;
+use leeward_core::model::incident::Stage;
+use leeward_core::model::path::RepoPath;
+use leeward_core::next_step::manual::{ManualCommands, plan_accepted};
+use leeward_core::plan::{self, ClusterPlan};
+use leeward_core::readiness::RehearsalError;
+use leeward_core::redact::{Redactor, secret_values};
+use leeward_core::render::manual::{BlockForm, PastedBlock, omit_free_text};
+use leeward_core::render::manual_findings::{
+    describe_omissions, refuse_inline_keys, warn_patch_undone,
+};
+use leeward_core::report::{ManualChange, ManualForm, list_manual_steps};
+use leeward_core::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
 
 use super::base::PlanContext;
 use super::base::without_incident::BaseWithoutIncident;
@@ -29,27 +48,9 @@ use super::selection::incident::{ResolvedIncident, resolve_incident};
 use super::selection::repair::narrow_to_repairable;
 use super::selection::target::choose_target;
 use super::{Recovery, RecoveryRequest};
-use leeward_adapters::errors::to_failure;
-use leeward_core::failure::{Failure, refused, usage};
-use leeward_adapters::kubernetes::KubeOptions;
-use leeward_core::model::cluster::{Cluster, ClusterId};
-use leeward_core::model::deployer::Deployer;
-use leeward_core::model::everest::everest_advice;
-use leeward_core::model::finding::Level;
-use leeward_core::model::incident::Stage;
-use leeward_core::model::path::RepoPath;
-use leeward_core::next_step::manual::{ManualCommands, plan_accepted};
-use leeward_core::plan::{self, ClusterPlan};
-use leeward_core::readiness::RehearsalError;
-use leeward_core::redact::{Redactor, secret_values};
-use leeward_core::render::manual::{BlockForm, PastedBlock, omit_free_text};
-use leeward_core::render::manual_findings::{describe_omissions, refuse_inline_keys, warn_patch_undone};
-use leeward_core::report::{ManualChange, ManualForm, list_manual_steps};
 use crate::state::Workspace;
-use leeward_core::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
 use crate::workflow::recovery::evidence::destination::DestinationEvidence;
 use clusters::{ManualCluster, ManualClusters, find_live_clusters};
-
 pub(crate) use survey::{LiveSurvey, WatchedCluster};
 
 /// The options of `plan` that a change by hand depends on.

@@ -1,19 +1,21 @@
 //! The script of `plan --direct` for a change by hand. leeward does not know how to suspend the tool
 //! that owns such a cluster, so the script only patches it.
 
-use serde_json::Value;
-
-use super::clusters::ManualClusters;
-use super::create_redactor;
-use leeward_core::direct_script::{EXIT_STATUS, ScriptBlock, patch_without_ownership, render_blocks};
-use leeward_core::failure::{Failure, refused};
 use leeward_adapters::kubernetes::KubeOptions;
+use leeward_core::direct_script::{
+    EXIT_STATUS, ScriptBlock, patch_without_ownership, render_blocks,
+};
+use leeward_core::failure::{Failure, refused};
 use leeward_core::model::object::{ObjectId, PXC_GROUP, PXC_KIND};
 use leeward_core::model::observed::Meta;
 use leeward_core::plan::Plan;
 use leeward_core::render::manual::{has_secret_in_patch, render_live_patch};
 use leeward_core::report::ManualChange;
 use leeward_core::suggestion::{Flag, Hint};
+use serde_json::Value;
+
+use super::clusters::ManualClusters;
+use super::create_redactor;
 use crate::workflow::recovery::direct::to_kubectl;
 
 /// Ends the text that the script prints.

@@ -3,11 +3,9 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use super::clusters::live_id;
-use super::definition::Definition;
+use leeward_adapters::kubernetes::KubeOptions;
 use leeward_core::failure::Failure;
 use leeward_core::fleet::context_hint;
-use leeward_adapters::kubernetes::KubeOptions;
 use leeward_core::model::cluster::{Cluster, ClusterId};
 use leeward_core::model::config::Config;
 use leeward_core::model::declaration::Declaration;
@@ -18,10 +16,13 @@ use leeward_core::model::object::Object;
 use leeward_core::model::selector::Selector;
 use leeward_core::next_step::manual::{ManualCommands, PausedBinlogs};
 use leeward_core::plan::LiveRecords;
+use leeward_core::suggestion::{Arguments, Flag, Hint};
+
+use super::clusters::live_id;
+use super::definition::Definition;
 use crate::state::sites::{ListedCluster, SiteListing, UnlistedSite};
 use crate::state::unread::{UnreadReason, UnreadSource, live_cluster_keys};
 use crate::state::{RepositoryOptions, Workspace};
-use leeward_core::suggestion::{Arguments, Flag, Hint};
 use crate::workflow::recovery::RecoveryRequest;
 use crate::workflow::recovery::base::PlanContext;
 

@@ -8,20 +8,20 @@
 mod rendering;
 
 use anyhow::Context as _;
+use leeward_adapters::builder::Extent;
+use leeward_core::failure::{FailureKind, kind_of, refused};
+use leeward_core::model::path::RepoPath;
+use leeward_core::render::overlay::{ActivationMethod, OVERLAY_FILES};
+use leeward_core::render::proof::ProofMismatch;
+use leeward_core::render::yaml_edit;
+use leeward_core::suggestion::{Flag, Hint, placeholder};
+use leeward_kustomize::files::Files as _;
 
 use super::editor::{PlannedOverlay, RebuiltCluster, RootEditor};
 use super::overriding_field::explain_mismatch;
 use super::owner_override::OwnerOverride;
 use super::removal::{remove_overlay, remove_overlays};
-use leeward_adapters::builder::Extent;
-use leeward_core::failure::{FailureKind, kind_of, refused};
-use leeward_kustomize::files::Files as _;
-use leeward_core::model::path::RepoPath;
-use leeward_core::render::overlay::{ActivationMethod, OVERLAY_FILES};
-use leeward_core::render::proof::ProofMismatch;
-use leeward_core::render::yaml_edit;
 use crate::state::changes::{FileChanges, read_with_changes, with_changes};
-use leeward_core::suggestion::{Flag, Hint, placeholder};
 
 /// The reason why a method does not work.
 enum Rejection {

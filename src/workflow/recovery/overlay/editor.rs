@@ -1,16 +1,17 @@
 //! The state for editing one root (deployed folder). Adding an overlay (an incident's patch for one
 //! cluster) and cleaning one up both use it to build and check their result.
 
-use super::proof::prove_plans;
-use super::removal::OverlayHost;
 use leeward_adapters::builder::{BuildOutput, Builder, Extent};
-use leeward_kustomize::files::Files;
 use leeward_core::model::incident::FoundIncident;
 use leeward_core::model::path::RepoPath;
 use leeward_core::plan::ClusterPlan;
 use leeward_core::redact::secret_values;
 use leeward_core::render::overlay::ActivationMethod;
 use leeward_core::render::proof::ProofMismatch;
+use leeward_kustomize::files::Files;
+
+use super::proof::prove_plans;
+use super::removal::OverlayHost;
 use crate::state::changes::{FileChanges, with_changes};
 use crate::workflow::recovery::base::BuiltRoot;
 

@@ -1,13 +1,13 @@
 //! Activates the overlays of a file of Helm values, by applying their patches to the file.
 
 use anyhow::Context as _;
-
-use super::editor::{PlannedOverlay, RebuiltCluster, RootEditor};
-use super::removal::remove_overlay;
 use leeward_adapters::builder::Extent;
 use leeward_core::failure::refused;
 use leeward_core::render::overlay::{ActivationMethod, render_in_place_overlay};
 use leeward_core::render::values_edit::{EDIT_FILE, ValuesFile};
+
+use super::editor::{PlannedOverlay, RebuiltCluster, RootEditor};
+use super::removal::remove_overlay;
 use crate::state::changes::{FileChanges, read_with_changes};
 
 impl RootEditor<'_> {

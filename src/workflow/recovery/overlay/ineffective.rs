@@ -3,8 +3,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::editor::{PlannedRoot, RootEditor};
-use super::removal::{OverlayHost, deactivate_overlay};
 use leeward_adapters::builder::Extent;
 use leeward_core::model::backup::BackupSpec;
 use leeward_core::model::cluster::{Cluster, ClusterId};
@@ -14,10 +12,13 @@ use leeward_core::plan::Plan;
 use leeward_core::render::overlay::{ActivationMethod, OVERLAY_FILES};
 use leeward_core::render::rebase::rebase_patch;
 use leeward_core::render::yaml_edit::{self, KustomizationItem};
+use leeward_core::verify::{check_overlay_effect, find_missing_change};
+
+use super::editor::{PlannedRoot, RootEditor};
+use super::removal::{OverlayHost, deactivate_overlay};
 use crate::state::changes::{FileChanges, read_with_changes};
 use crate::state::deployment::read_clusters;
 use crate::state::incidents::branch_name;
-use leeward_core::verify::{check_overlay_effect, find_missing_change};
 use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::recovery::selection::incident::ResolvedIncident;
 

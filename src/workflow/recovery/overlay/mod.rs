@@ -16,15 +16,16 @@ pub(super) mod removal;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
+use leeward_adapters::threads::parallel;
+use leeward_core::model::incident::Stage;
+use leeward_core::model::path::RepoPath;
+use leeward_core::plan::Plan;
+
 use super::ProvenChanges;
 use super::base::PlanContext;
 use super::base::without_incident::BaseWithoutIncident;
 use super::plans_by_root::group_by_root;
-use leeward_core::model::incident::Stage;
-use leeward_core::model::path::RepoPath;
-use leeward_core::plan::Plan;
 use crate::state::changes::{FileChanges, with_changes};
-use leeward_adapters::threads::parallel;
 use editor::{PlannedOverlay, PlannedRoot, RebuiltCluster, RootEditor};
 
 /// Renders, activates and proves every root that has a cluster of the plan.

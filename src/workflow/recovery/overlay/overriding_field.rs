@@ -2,16 +2,16 @@
 //! folder) without each field of its kustomization in turn, to find the one that overrides the
 //! patch.
 
-use serde_json::Value;
-
-use super::editor::{PlannedOverlay, RootEditor};
 use leeward_adapters::builder::Extent;
 use leeward_core::discovery::kustomization::Kustomization;
 use leeward_core::failure::{Failure, refused};
 use leeward_core::render::overlay::ActivationMethod;
 use leeward_core::render::proof::ProofMismatch;
-use crate::state::changes::{FileChanges, read_with_changes};
 use leeward_core::suggestion::{Subcommand, SuggestedCommand};
+use serde_json::Value;
+
+use super::editor::{PlannedOverlay, RootEditor};
+use crate::state::changes::{FileChanges, read_with_changes};
 
 /// The fields that can override an overlay: those that run after `patches`, in the order of a build
 /// (docs/internals/conventions.md 6.1), and finally `patches` itself, which runs after components.

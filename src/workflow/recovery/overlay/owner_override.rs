@@ -4,15 +4,15 @@
 //! The root is built without each setting in turn, so a setting is named only if it really changes
 //! the backup settings of a planned cluster.
 
-use serde_json::Value;
-
-use super::editor::RootEditor;
 use leeward_adapters::builder::Extent;
 use leeward_core::discovery::{BuildSettings, Owner};
-use leeward_kustomize::files::Files;
 use leeward_core::model::finding::Finding;
 use leeward_core::model::path::RepoPath;
 use leeward_core::plan::{Plan, refuse_owner_override};
+use leeward_kustomize::files::Files;
+use serde_json::Value;
+
+use super::editor::RootEditor;
 use crate::state::changes::{FileChanges, with_changes};
 
 /// The error for a root whose owner overrides the backup settings that an overlay has to change.

@@ -6,10 +6,6 @@
 use std::collections::BTreeSet;
 
 use anyhow::Context as _;
-use serde_json::Value;
-
-use super::editor::RootEditor;
-use super::removal::OverlayHost;
 use leeward_adapters::builder::Extent;
 use leeward_core::discovery::BuildSettings;
 use leeward_core::discovery::kustomization::Kustomization;
@@ -21,6 +17,10 @@ use leeward_core::plan::{BackupChange, ClusterPlan};
 use leeward_core::render::overlay::{ActivationMethod, lenient_patch_target, patch_target};
 use leeward_core::render::variables::Variables;
 use leeward_core::render::yaml_edit::PatchTarget;
+use serde_json::Value;
+
+use super::editor::RootEditor;
+use super::removal::OverlayHost;
 use crate::state::changes::{FileChanges, read_with_changes};
 
 /// The objects of a root as they are when a patch is applied.

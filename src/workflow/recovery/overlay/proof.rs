@@ -2,13 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use serde_json::Value;
-
 use leeward_adapters::builder::BuildOutput;
 use leeward_core::model::incident::Stage;
 use leeward_core::model::object::Object;
 use leeward_core::plan::ClusterPlan;
 use leeward_core::render::proof::{ProofInput, ProofMismatch, prove};
+use serde_json::Value;
 
 /// Checks that `built` differs from `base` exactly as the plans require.
 pub(crate) fn prove_plans(

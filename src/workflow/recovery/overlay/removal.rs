@@ -1,17 +1,17 @@
 //! Removes a merged overlay (an incident's patch folder) from its root (deployed folder).
 
 use anyhow::Context as _;
-
 use leeward_core::failure::refused;
-use leeward_kustomize::files::{Entry, Files};
 use leeward_core::model::cluster::Cluster;
 use leeward_core::model::incident::FoundIncident;
 use leeward_core::model::path::RepoPath;
 use leeward_core::render::overlay::OVERLAY_FILES;
 use leeward_core::render::values_edit::{EDIT_FILE, ValuesFile};
 use leeward_core::render::yaml_edit;
-use crate::state::changes::{FileChanges, read_with_changes, with_changes};
 use leeward_core::suggestion::SuggestedCommand;
+use leeward_kustomize::files::{Entry, Files};
+
+use crate::state::changes::{FileChanges, read_with_changes, with_changes};
 
 /// The file in which the overlays of a root take effect.
 pub(crate) enum OverlayHost {

@@ -5,19 +5,19 @@
 
 use std::collections::BTreeSet;
 
-use serde_json::Value;
-
-use super::objects::PlainObjects;
-use super::{is_refusal, list_paths};
 use leeward_adapters::builder::Extent;
+use leeward_adapters::git::{ChangeStatus, Tree};
 use leeward_core::discovery::kustomization::Kustomization;
 use leeward_core::discovery::{CreatedKustomization, IndexedTree, Root};
 use leeward_core::failure::refused;
-use leeward_adapters::git::{ChangeStatus, Tree};
 use leeward_core::model::finding::{Finding, ids};
 use leeward_core::model::path::RepoPath;
 use leeward_core::plan::Plan;
 use leeward_core::redact;
+use serde_json::Value;
+
+use super::objects::PlainObjects;
+use super::{is_refusal, list_paths};
 use crate::state::changes::with_changes;
 use crate::state::deployment::build_manifests;
 use crate::workflow::recovery::ProvenChanges;

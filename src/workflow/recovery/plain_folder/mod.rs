@@ -6,16 +6,17 @@
 pub(super) mod cleanup;
 mod objects;
 
-use super::base::PlanContext;
 use leeward_adapters::builder::{BuildOutput, Builder, Extent};
 use leeward_core::discovery::kustomization::find_in_folder;
 use leeward_core::discovery::{BuildSettings, IndexedTree, Root, find_incident_files, resolve};
 use leeward_core::failure::{FailureKind, kind_of, refused};
-use leeward_kustomize::files::{Entry, Files};
-use leeward_kustomize::restrict::Restrictor;
 use leeward_core::model::finding::{Finding, ids};
 use leeward_core::model::object::RESTORE_KIND;
 use leeward_core::model::path::RepoPath;
+use leeward_kustomize::files::{Entry, Files};
+use leeward_kustomize::restrict::Restrictor;
+
+use super::base::PlanContext;
 use crate::state::changes::{FileChanges, with_changes};
 use crate::state::deployment::render_kustomization;
 use objects::PlainObjects;

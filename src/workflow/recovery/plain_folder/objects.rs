@@ -7,15 +7,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-use serde_json::Value;
-
 use leeward_adapters::builder::{BuildOutput, Builder, Extent};
 use leeward_core::discovery::{self, Controller, PathKind, Root};
 use leeward_core::failure::{Failure, refused};
-use leeward_kustomize::files::Files;
-use leeward_kustomize::read_manifest;
 use leeward_core::model::object::{Object, ObjectId, UnversionedKey, child_pointer};
 use leeward_core::model::path::RepoPath;
+use leeward_kustomize::files::Files;
+use leeward_kustomize::read_manifest;
+use serde_json::Value;
 
 /// kustomize leaves objects with this annotation out of a build.
 const LOCAL_CONFIG: &str = "config.kubernetes.io/local-config";

@@ -1,6 +1,7 @@
 //! Applies `--cluster` and `--exclude` to the live clusters that leeward cannot change.
 
 use leeward_core::failure::Failure;
+
 use crate::state::unread::UnreadSource;
 use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::recovery::manual::LiveSurvey;

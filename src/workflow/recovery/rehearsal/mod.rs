@@ -13,13 +13,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use jiff::Timestamp;
-
-use super::base::{PlanContext, named_roots};
-use super::evidence::live_backups::LiveBackups;
-use super::evidence::provenance::find_provenances;
-use super::manual::LiveSurvey;
-use super::request::RecoveryRequest;
-use super::selection::clusters::all_excluded_error;
 use leeward_adapters::git::{Base, Tree};
 use leeward_core::model::backup::Storage;
 use leeward_core::model::cluster::{Cluster, ClusterId};
@@ -31,6 +24,13 @@ use leeward_core::readiness::{
 };
 use leeward_core::setup::warn_plain_folders;
 use leeward_core::source_proof::Provenance;
+
+use super::base::{PlanContext, named_roots};
+use super::evidence::live_backups::LiveBackups;
+use super::evidence::provenance::find_provenances;
+use super::manual::LiveSurvey;
+use super::request::RecoveryRequest;
+use super::selection::clusters::all_excluded_error;
 use crate::state::Workspace;
 use crate::state::sites::Observations;
 use crate::state::source_proof::Provenances;

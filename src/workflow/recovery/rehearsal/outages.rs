@@ -2,12 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{RehearsedCluster, ServerFailure, ServerFailures};
 use leeward_core::model::backup::Storage;
 use leeward_core::model::cluster::{Cluster, ClusterId};
 use leeward_core::model::incident::Action;
 use leeward_core::model::server_id::ServerId;
 use leeward_core::plan::selection::storages_in_use;
+
+use super::{RehearsedCluster, ServerFailure, ServerFailures};
 use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::recovery::selection::selected::SelectedCluster;
 use crate::workflow::recovery::selection::target::rank_targets;

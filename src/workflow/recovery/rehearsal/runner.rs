@@ -4,15 +4,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use jiff::Timestamp;
-
 use leeward_adapters::errors::to_failure;
-use leeward_core::failure::Failure;
 use leeward_adapters::git::Tree;
+use leeward_core::failure::Failure;
 use leeward_core::model::cluster::{Cluster, ClusterId};
 use leeward_core::model::finding::Level;
 use leeward_core::model::path::RepoPath;
 use leeward_core::plan::{self, Plan};
 use leeward_core::readiness::{ProvenRecovery, RehearsalError};
+
 use crate::state::sites::Observations;
 use crate::state::source_proof::Provenances;
 use crate::workflow::recovery::base::PlanContext;

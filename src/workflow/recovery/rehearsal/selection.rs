@@ -5,9 +5,10 @@ use std::collections::BTreeSet;
 use leeward_core::failure::{Failure, refused};
 use leeward_core::model::cluster::ClusterId;
 use leeward_core::model::name::closest_name;
+use leeward_core::suggestion::{ArgumentValue, Flag, Hint, placeholder};
+
 use crate::state::sites::Observations;
 use crate::state::unread::{UnreadReason, UnreadSource};
-use leeward_core::suggestion::{ArgumentValue, Flag, Hint, placeholder};
 use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::recovery::manual::LiveSurvey;
 use crate::workflow::recovery::selection::clusters::{all_excluded_error, find_by_name};

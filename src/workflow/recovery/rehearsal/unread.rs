@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use leeward_core::model::finding::ids;
+
 use crate::state::unread::UnreadSource;
 use crate::workflow::recovery::base::PlanContext;
 

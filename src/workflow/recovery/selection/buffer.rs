@@ -3,15 +3,16 @@
 
 use std::collections::BTreeSet;
 
-use super::incident::{known_action, target_action};
-use super::requested_incident::RequestedIncident;
-use super::selected::SelectedCluster;
 use leeward_core::failure::refused;
 use leeward_core::lifecycle::BufferLinks;
 use leeward_core::model::cluster::ClusterId;
 use leeward_core::model::incident::{Action, Incident, Stage};
-use crate::state::incidents::read_unmerged_records;
 use leeward_core::suggestion::{Flag, Hint};
+
+use super::incident::{known_action, target_action};
+use super::requested_incident::RequestedIncident;
+use super::selected::SelectedCluster;
+use crate::state::incidents::read_unmerged_records;
 use crate::workflow::recovery::base::PlanContext;
 
 /// Replaces the id of a buffer with that of the failover after it, or the other way round, if the

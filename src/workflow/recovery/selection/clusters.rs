@@ -7,19 +7,19 @@
 use std::collections::BTreeSet;
 
 use anyhow::Context as _;
-
-use super::outage::{find_named_outage, infer_outage};
-use super::selected::{ClusterSelection, SelectedCluster};
-use super::unmanaged::{live_plan_command, mention_unmanaged, refuse_unmanaged, unreadable_suffix};
 use leeward_adapters::errors::to_failure;
 use leeward_core::failure::{Failure, refused};
 use leeward_core::model::cluster::{Cluster, ClusterId};
 use leeward_core::model::finding::{Finding, ids};
 use leeward_core::model::incident::Stage;
 use leeward_core::plan::selection::{Outage, resolve_storage_name};
+use leeward_core::suggestion::{Flag, Hint};
+
+use super::outage::{find_named_outage, infer_outage};
+use super::selected::{ClusterSelection, SelectedCluster};
+use super::unmanaged::{live_plan_command, mention_unmanaged, refuse_unmanaged, unreadable_suffix};
 use crate::state::deployment::select_one_cluster;
 use crate::state::unread::UnreadSource;
-use leeward_core::suggestion::{Flag, Hint};
 use crate::workflow::recovery::base::PlanContext;
 
 pub(crate) fn select_clusters(state: &PlanContext) -> anyhow::Result<ClusterSelection> {

@@ -1,13 +1,14 @@
 //! Matches a saved diagnosis with the clusters of a plan, to tell whether it is about them and
 //! whether they were ready.
 
-use super::diagnosis::{SavedDiagnosis, names_cluster};
-use super::selected::SelectedCluster;
 use leeward_core::model::cluster::ClusterId;
 use leeward_core::model::finding::{Finding, ids};
 use leeward_core::model::live::ErrorReason;
 use leeward_core::plan::selection::{ComparedCluster, DiagnosedSubject, Support};
 use leeward_core::plan::{ClusterReadiness, ReadinessSource};
+
+use super::diagnosis::{SavedDiagnosis, names_cluster};
+use super::selected::SelectedCluster;
 use crate::workflow::recovery::base::PlanContext;
 
 /// The findings of a diagnosis that show a failing binlog collector or a cluster that is not ready.

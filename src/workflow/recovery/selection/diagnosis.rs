@@ -3,8 +3,6 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::Value;
-
 use leeward_core::failure::{Failure, refused};
 use leeward_core::model::backup::Storage;
 use leeward_core::model::cluster::{Cluster, ClusterId};
@@ -17,6 +15,7 @@ use leeward_core::plan::selection::{Outage, Recommendation, diagnosis_command, i
 use leeward_core::redact::{redact_lines, redact_quoted};
 use leeward_core::report::{ClockReport, DiagnosisFilter, DiagnosisReport, select_supporting};
 use leeward_core::suggestion::SuggestedCommand;
+use serde_json::Value;
 
 /// The diagnoses of one or more clusters, with secrets redacted.
 pub(crate) struct SavedDiagnosis {

@@ -7,11 +7,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
-
-use super::diagnosed_clusters::check_diagnosis_subject;
-use super::diagnosis::SavedDiagnosis;
-use super::repair::{find_open_repair, resolve_settings};
-use super::selected::SelectedCluster;
 use leeward_core::failure::{Failure, refused, usage};
 use leeward_core::model::cluster::{Cluster, ClusterId};
 use leeward_core::model::finding::Finding;
@@ -25,8 +20,13 @@ use leeward_core::plan::selection::describe_open_incidents;
 use leeward_core::plan::{generate_incident_id, needs_new_incident};
 use leeward_core::redact::sanitize_line;
 use leeward_core::report::ClockReport;
-use crate::state::incidents::branch_name;
 use leeward_core::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand};
+
+use super::diagnosed_clusters::check_diagnosis_subject;
+use super::diagnosis::SavedDiagnosis;
+use super::repair::{find_open_repair, resolve_settings};
+use super::selected::SelectedCluster;
+use crate::state::incidents::branch_name;
 use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::recovery::overlay::ineffective::find_proposed_repairs;
 use crate::workflow::recovery::request::{IncidentOptions, RecoveryRequest};

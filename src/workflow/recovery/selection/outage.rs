@@ -3,9 +3,6 @@
 
 use std::collections::BTreeSet;
 
-use super::incident::{no_merged_incident_error, target_action};
-use super::undecided::{MissingOption, PossibleAnswer, Question};
-use super::unmanaged::mention_unmanaged;
 use leeward_core::failure::{Failure, usage};
 use leeward_core::lifecycle::has_resume_stage;
 use leeward_core::model::cluster::{Cluster, ClusterId};
@@ -15,6 +12,10 @@ use leeward_core::plan::selection::{
     EndpointUsage, Outage, candidate_endpoints, list_cluster_ids, no_storage_error,
 };
 use leeward_core::suggestion::{Arguments, Flag, Subcommand, SuggestedCommand, placeholder};
+
+use super::incident::{no_merged_incident_error, target_action};
+use super::undecided::{MissingOption, PossibleAnswer, Question};
+use super::unmanaged::mention_unmanaged;
 use crate::workflow::recovery::base::PlanContext;
 
 /// Returns the outage of the storage that the user has named. If the name stands for several servers,

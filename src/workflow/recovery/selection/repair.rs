@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use super::selected::{ClusterSelection, SelectedCluster};
 use leeward_core::failure::{Failure, refused, usage};
 use leeward_core::model::backup::Storage;
 use leeward_core::model::incident::{Action, Incident, Stage};
@@ -12,6 +11,8 @@ use leeward_core::model::server_id::ServerId;
 use leeward_core::model::setting::Setting;
 use leeward_core::plan::{depends_on_bucket, would_change};
 use leeward_core::suggestion::{Arguments, Flag, Hint};
+
+use super::selected::{ClusterSelection, SelectedCluster};
 use crate::workflow::recovery::base::PlanContext;
 
 /// Leaves out the clusters that a repair does not concern, unless the user named them: those that

@@ -1,8 +1,9 @@
 //! The clusters that are selected for a recovery, each with its failed storage.
 
-use super::undecided::Question;
 use leeward_core::model::cluster::ClusterId;
 use leeward_core::model::finding::Finding;
+
+use super::undecided::Question;
 
 /// A cluster to recover.
 #[derive(Debug, Clone, PartialEq)]

@@ -3,9 +3,6 @@
 
 use std::collections::BTreeSet;
 
-use super::incident::{find_failed_servers, known_action};
-use super::selected::SelectedCluster;
-use super::undecided::{MissingOption, PossibleAnswer, Question, Undecided};
 use leeward_core::model::cluster::{Cluster, ClusterId};
 use leeward_core::model::incident::{Action, Incident, Stage};
 use leeward_core::model::server_id::ServerId;
@@ -13,6 +10,10 @@ use leeward_core::model::target_entry::TargetEntry;
 use leeward_core::plan::selection::TargetRanking;
 use leeward_core::redact::secret_filter;
 use leeward_core::suggestion::{Arguments, Flag, placeholder};
+
+use super::incident::{find_failed_servers, known_action};
+use super::selected::SelectedCluster;
+use super::undecided::{MissingOption, PossibleAnswer, Question, Undecided};
 use crate::workflow::recovery::base::PlanContext;
 
 /// Returns the name of the target, or `None` if the stage needs no target or the request defines an

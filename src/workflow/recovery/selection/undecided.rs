@@ -6,6 +6,7 @@
 use leeward_core::failure::{Failure, usage};
 use leeward_core::plan::selection::RankedTarget;
 use leeward_core::suggestion::{Arguments, Flag};
+
 use crate::workflow::recovery::request::RecoveryRequest;
 
 /// The option of the request that an answer sets.

@@ -9,6 +9,7 @@ use leeward_core::model::config::Config;
 use leeward_core::model::finding::ids;
 use leeward_core::plan::selection::list_unmanaged;
 use leeward_core::suggestion::{ArgumentValue, Flag, Hint, SuggestedCommand};
+
 use crate::workflow::recovery::base::PlanContext;
 
 const WITHOUT_CONTEXT: &str =

@@ -4,9 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use jiff::Timestamp;
-
-use super::CheckOptions;
-use super::objects::{ObjectReader, name_object};
+use leeward_adapters::s3::{Bucket, ObjectSink};
 use leeward_core::integrity::{
     Audit, BackupPosition, ChunkDownload, ChunkVerifier, Completeness, Continuity, Depth,
     DownloadResult, FormatError, MAX_METADATA_BYTES, MetadataFile, Recoverer, ReplayObstacle,
@@ -14,7 +12,9 @@ use leeward_core::integrity::{
 };
 use leeward_core::model::live::{ErrorReason, RequestError};
 use leeward_core::model::observed::BackupObject;
-use leeward_adapters::s3::{Bucket, ObjectSink};
+
+use super::CheckOptions;
+use super::objects::{ObjectReader, name_object};
 
 /// The result of reading one backup, before it is compared with binlogs.
 #[derive(Debug, Clone)]
@@ -217,7 +217,7 @@ fn audit(
     versions: RestoreVersions,
     options: CheckOptions,
 ) -> Result<Completeness, RequestError> {
-    let audit = Audit::for_versions(stored, options.depth, versions, |object, limit| {
+    let audit = Audit::new(stored, options.depth, versions, |object, limit| {
         reader.read(object, limit)
     })?;
     let results = verify_chunks(reader.bucket, &audit.downloads(), name, options);

@@ -10,11 +10,10 @@
 use std::ops::ControlFlow;
 
 use jiff::Timestamp;
-
+use leeward_adapters::s3::{Bucket, ListQuery};
 use leeward_core::integrity::{StoredBinlog, binlog_key_prefix, list_binlogs};
 use leeward_core::model::live::RequestError;
 use leeward_core::model::stored_object::StoredObject;
-use leeward_adapters::s3::{Bucket, ListQuery};
 
 /// A folder with fewer objects is listed at once.
 const LARGE_FOLDER_OBJECTS: usize = 1000;

@@ -7,17 +7,17 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use jiff::Timestamp;
-
-use super::backup::InspectedBackup;
-use super::gtid_sets::GtidSetReader;
-use super::objects::{name_object, unexpected_size};
+use leeward_adapters::s3::Bucket;
 use leeward_core::integrity::{
     BINLOG_TAIL_BYTES, BackupPosition, BinlogCheck, BinlogComparison, Continuity, GtidSet,
     PairedBinlogs, Recoverer, Restorability, StoredBinlog, Unchecked, gtid_cache_key,
     last_collector_write, last_event_time,
 };
 use leeward_core::model::live::RequestError;
-use leeward_adapters::s3::Bucket;
+
+use super::backup::InspectedBackup;
+use super::gtid_sets::GtidSetReader;
+use super::objects::{name_object, unexpected_size};
 
 /// The binlogs of one storage. Nothing is read before the first comparison.
 pub(crate) struct BinlogFolder {

@@ -5,9 +5,7 @@ use std::rc::Rc;
 use std::time::Instant;
 
 use jiff::Timestamp;
-
-use super::versions::{read_cr_version, read_format, read_replay_restriction};
-use super::{BinlogFolder, CheckOptions, InspectedBackup, StorageKeys};
+use leeward_adapters::s3::{Bucket, TimeLimits};
 use leeward_core::advance::controller::Presence;
 use leeward_core::drill::BackupEvidence;
 use leeward_core::integrity::{Completeness, Continuity, Restorability, RestoreVersions};
@@ -15,9 +13,11 @@ use leeward_core::model::backup::Storage;
 use leeward_core::model::live::{ErrorReason, RequestError};
 use leeward_core::model::observed::BackupObject;
 use leeward_core::preview::restore::BackupFormat;
-use leeward_adapters::s3::{Bucket, TimeLimits};
-use crate::state::sites::ClusterStorages;
 use leeward_core::verify::BackupDestination;
+
+use super::versions::{read_cr_version, read_format, read_replay_restriction};
+use super::{BinlogFolder, CheckOptions, InspectedBackup, StorageKeys};
+use crate::state::sites::ClusterStorages;
 
 /// The number of bytes whose download shows that a backup can be read.
 const SAMPLE_BYTES: usize = 1024;

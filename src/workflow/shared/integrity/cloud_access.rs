@@ -3,14 +3,14 @@
 //! The settings of a storage can come from an unmerged branch. They count only if a live Backup or
 //! cluster in the same namespace connects in the same way.
 
-use serde_json::{Value, json};
-
 use leeward_adapters::kubernetes::ListRequest;
+use leeward_adapters::s3::{S3Credentials, S3Location, cloud_credentials};
 use leeward_core::model::backup::Storage;
 use leeward_core::model::live::{ErrorReason, RequestError};
 use leeward_core::model::object::{BACKUP_KIND, PXC_GROUP, PXC_KIND};
 use leeward_core::model::observed::BackupObject;
-use leeward_adapters::s3::{S3Credentials, S3Location, cloud_credentials};
+use serde_json::{Value, json};
+
 use crate::state::sites::ClusterStorages;
 
 /// Returns whether the backup pods get their access to a storage from a role.

@@ -1,8 +1,9 @@
 //! Reads the lifecycle rules of the buckets that hold a cluster's backups and binlogs.
 
-use super::BackupChecker;
 use leeward_core::integrity::{Expirations, ObjectLifetime, binlog_key_prefix};
 use leeward_core::model::observed::BackupObject;
+
+use super::BackupChecker;
 use crate::state::sites::ClusterStorages;
 
 impl BackupChecker {

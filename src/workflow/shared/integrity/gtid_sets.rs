@@ -6,16 +6,16 @@
 use std::ops::ControlFlow;
 
 use jiff::Timestamp;
-
-use super::InspectedBackup;
-use super::binlog_listing::BinlogListing;
-use super::objects::name_object;
+use leeward_adapters::s3::{Bucket, ListQuery};
 use leeward_core::integrity::{
     Binlog, BinlogComparison, GtidSet, MAX_GTID_SET_BYTES, Recoverer, StoredBinlog, Unchecked,
     UploadTimes, binlog_key_prefix,
 };
 use leeward_core::model::live::{ErrorReason, RequestError};
-use leeward_adapters::s3::{Bucket, ListQuery};
+
+use super::InspectedBackup;
+use super::binlog_listing::BinlogListing;
+use super::objects::name_object;
 
 /// The number of GTID sets in the first batch. Each further batch is as large as all earlier ones
 /// together, which keeps the total work linear.

@@ -8,18 +8,20 @@ use std::path::Path;
 use std::time::Duration;
 
 use jiff::Timestamp;
-use serde_json::Value;
-
-use super::cloud_access;
 use leeward_adapters::kubernetes::{ReadDetail, ReadRequest};
+use leeward_adapters::s3::{
+    Bucket, S3Credentials, S3Location, StalledServers, TlsTrust, UnsupportedStorage,
+};
 use leeward_core::model::backup::Storage;
 use leeward_core::model::live::{ErrorReason, ReadResult, RequestError};
 use leeward_core::model::object::ObjectId;
 use leeward_core::redact::Resolved;
-use leeward_adapters::s3::{Bucket, S3Credentials, S3Location, StalledServers, TlsTrust, UnsupportedStorage};
+use leeward_core::suggestion::{Flag, Hint};
+use serde_json::Value;
+
+use super::cloud_access;
 use crate::state::files;
 use crate::state::sites::ClusterStorages;
-use leeward_core::suggestion::{Flag, Hint};
 
 /// Secrets by name. One that does not exist has an error with [`ErrorReason::Absent`].
 pub(crate) type StorageSecrets = BTreeMap<String, Result<Value, RequestError>>;
@@ -143,10 +145,10 @@ impl StorageKeys {
         let forwards = cluster.map_or_default(|cluster| cluster.client.forwards().clone());
         let bucket = if let Some(credentials) = self.cloud_credentials(cluster, storage, &location)
         {
-            Bucket::open_via(&forwards, &location, &credentials?, self.timeout, now)?
+            Bucket::open(&forwards, &location, &credentials?, self.timeout, now)?
                 .renewing_cloud_credentials()
         } else {
-            Bucket::open_via(
+            Bucket::open(
                 &forwards,
                 &location,
                 &self.credentials(cluster, storage)?,

@@ -16,7 +16,6 @@ mod objects;
 mod versions;
 
 use jiff::Timestamp;
-
 use leeward_core::integrity::Depth;
 
 pub(crate) use backup::InspectedBackup;

@@ -4,9 +4,10 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use super::BackupChecker;
 use leeward_core::integrity::{CheckedBackup, CheckedBackups};
 use leeward_core::model::observed::{BackupObject, BackupState};
+
+use super::BackupChecker;
 use crate::state::sites::ClusterStorages;
 
 impl BackupChecker {

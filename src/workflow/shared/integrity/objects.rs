@@ -3,10 +3,10 @@
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
+use leeward_adapters::s3::{Bucket, object_too_large};
 use leeward_core::integrity::MAX_METADATA_BYTES;
 use leeward_core::model::live::{ErrorReason, RequestError};
 use leeward_core::model::stored_object::StoredObject;
-use leeward_adapters::s3::{Bucket, object_too_large};
 
 /// Reads each small object of a backup once, so that the content that was verified is also parsed.
 pub(super) struct ObjectReader<'a> {

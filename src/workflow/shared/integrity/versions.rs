@@ -1,17 +1,18 @@
 //! Reads the versions that a restore depends on, where Git and `leeward.yaml` do not settle them.
 
-use super::objects::ObjectReader;
+use leeward_adapters::kubernetes::{KubeClient, ListRequest};
+use leeward_adapters::s3::Bucket;
 use leeward_core::integrity::{
     Continuity, MAX_METADATA_BYTES, OPERATOR_SELECTOR, RestoreVersions, StoredBackup,
 };
-use leeward_adapters::kubernetes::{KubeClient, ListRequest};
 use leeward_core::model::live::{ErrorReason, ReadResult, RequestError};
 use leeward_core::model::observed::{ClusterState, PodState};
 use leeward_core::model::version::Version;
 use leeward_core::preview::restore::BackupFormat;
-use leeward_adapters::s3::Bucket;
-use crate::state::sites::{ClusterStorages, cluster_request};
 use leeward_core::version_check::Series;
+
+use super::objects::ObjectReader;
+use crate::state::sites::{ClusterStorages, cluster_request};
 
 /// Reads `crVersion` of the live cluster. If a manifest has none, the operator that first sees the
 /// cluster sets its own version, which later operators keep.

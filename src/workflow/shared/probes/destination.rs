@@ -1,6 +1,5 @@
 //! Tests a destination without writing to it: its server, bucket and key, or its `StorageClass`.
 
-use super::Prober;
 use leeward_adapters::errors::to_failure;
 use leeward_core::model::backup::Storage;
 use leeward_core::model::cluster::Cluster;
@@ -10,6 +9,8 @@ use leeward_core::plan::destination::Destination;
 use leeward_core::readiness::{
     judge_target, judge_volume_target, unchecked_target, untested_target, worst_target_result,
 };
+
+use super::Prober;
 use crate::state::Sites;
 use crate::state::sites::LiveCluster;
 

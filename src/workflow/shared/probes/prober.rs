@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
-use secrecy::ExposeSecret as _;
-use sha2::{Digest as _, Sha256};
-
-use super::{RunClock, list_storage_classes};
+use leeward_adapters::kubernetes::{KubeClient, ListResult};
+use leeward_adapters::s3::{
+    MinioAdmin, S3Credentials, S3Location, StorageProbe, TlsTrust, test_object_name,
+};
+use leeward_adapters::threads::memo::Memo;
 use leeward_core::diagnose::{Cause, diagnose_probe};
 use leeward_core::failure::{Failure, FailureKind};
-use leeward_adapters::kubernetes::{KubeClient, ListResult};
 use leeward_core::model::backup::Storage;
 use leeward_core::model::finding::ids;
 use leeward_core::model::live::{ErrorReason, RequestError};
@@ -17,10 +17,12 @@ use leeward_core::model::port_forward::SiteAccess;
 use leeward_core::model::probe::ProbeLog;
 use leeward_core::preview::restore::TlsProbe;
 use leeward_core::readiness::{CheckKind, CheckResult, Health, KeyExpiry, Readiness, check_access};
-use leeward_adapters::s3::{MinioAdmin, S3Credentials, S3Location, StorageProbe, TlsTrust, test_object_name};
+use secrecy::ExposeSecret as _;
+use sha2::{Digest as _, Sha256};
+
+use super::{RunClock, list_storage_classes};
 use crate::state::ProbeCache;
 use crate::state::sites::ClusterStorages;
-use leeward_adapters::threads::memo::Memo;
 use crate::workflow::shared::integrity::StorageKeys;
 
 pub(crate) const SECRET_ACCESS_HINT: &str = "for the jobs, run `leeward rbac --script | sh`; for another account, grant `get` on the Secrets of the storages and targets by name";
@@ -184,7 +186,7 @@ impl Prober {
             .lock()
             .expect("no thread panics with the lock");
         *known.entry(id).or_insert_with(|| {
-            MinioAdmin::connect_via(
+            MinioAdmin::connect(
                 &self.cache.forwards,
                 &probed.location,
                 credentials,

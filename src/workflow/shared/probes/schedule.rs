@@ -2,10 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
-
-use leeward_core::model::backup::Storage;
 use leeward_adapters::threads::parallel;
+use leeward_core::model::backup::Storage;
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 /// The most servers that are waited for at the same time.
 const MAX_SERVERS: usize = 64;

@@ -1,8 +1,10 @@
 //! Tests `--push-to`, which fast-forwards a branch such as `main` directly instead of pushing a
 //! proposal branch.
 
+use leeward_adapters::git::{
+    CommitRequest, Publication, PushDestination, PushOutcome, Repository, Signing,
+};
 use leeward_core::failure::FailureKind;
-use leeward_adapters::git::{CommitRequest, Publication, PushDestination, PushOutcome, Repository, Signing};
 
 use crate::support::colleague::commit_and_push;
 use crate::support::git_adapter::fixture::{

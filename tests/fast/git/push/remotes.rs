@@ -3,8 +3,8 @@
 //! `publish(text)` fetches, commits a proposal whose overlay file contains `text`, and pushes it to
 //! `BRANCH`. `assert_fails` takes the kind of error, its hint, and parts of its message.
 
-use leeward_core::failure::FailureKind;
 use leeward_adapters::git::{PushDestination, PushOutcome};
+use leeward_core::failure::FailureKind;
 
 use crate::support::git_adapter::fixture::{
     BRANCH, MESSAGE, TestRepoExt as _, assert_fails, changes_with_overlay, now, sample_repo,

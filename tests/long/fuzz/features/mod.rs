@@ -16,14 +16,15 @@ mod replacements;
 mod selectors;
 mod variables;
 
-use crate::fuzz::case::CaseFiles;
-use crate::fuzz::objects::GeneratedObject;
-use crate::support::random::Random;
 use configurations::configurations;
 pub(crate) use generators::generators;
 use plugins::plugins;
 use replacements::replacements;
 use variables::variables;
+
+use crate::fuzz::case::CaseFiles;
+use crate::fuzz::objects::GeneratedObject;
+use crate::support::random::Random;
 
 /// Returns some of `configurations`, `replacements`, `transformers` and `vars`.
 pub(crate) fn advanced_fields(

@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 use std::sync::mpsc::{self, Receiver};
 use std::thread;
 
-use leeward_core::failure::FailureKind;
 use leeward_adapters::git::{Publication, PushCandidate, PushDestination, PushOutcome};
+use leeward_core::failure::FailureKind;
 
 use crate::support::colleague::commit_and_push;
 use crate::support::git_adapter::fixture::{

@@ -164,7 +164,10 @@ fn verify_waits_until_the_collector_has_the_new_values() {
         ]);
         api.put(deployment);
 
-        let run = run_live(&stored, "verify --cluster eu:db --wait-timeout 0 --format json");
+        let run = run_live(
+            &stored,
+            "verify --cluster eu:db --wait-timeout 0 --format json",
+        );
         let verdict: Value =
             serde_json::from_str(&run.stdout).unwrap_or_else(|_| panic!("{run:?}"));
         let mut checks = verdict["checks"]

@@ -3,8 +3,7 @@
 
 use serde_json::{Value, json};
 
-use crate::versions::samples::minor_version;
-use crate::versions::samples::{ClusterCrd, VERSIONS, upstream_cluster};
+use crate::versions::samples::{ClusterCrd, VERSIONS, minor_version, upstream_cluster};
 use crate::versions::validator::validate;
 
 /// Returns a cluster with one S3 storage and one schedule. The fields of `schedule` are added to a

@@ -13,7 +13,9 @@ pub(crate) mod state;
 
 use std::sync::{Arc, Mutex};
 
-use leeward_adapters::forge::{Forge, ForgeKind, PullRequestOutcome, PullRequestSpec, ReopenPolicy};
+use leeward_adapters::forge::{
+    Forge, ForgeKind, PullRequestOutcome, PullRequestSpec, ReopenPolicy,
+};
 use serde_json::Value;
 
 use crate::support::forge::fake::state::{ForgeState, ResponseOverride, StoredPull};

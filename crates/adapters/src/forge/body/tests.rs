@@ -1,9 +1,10 @@
 //! Tests that updates of a description keep the text of users and happen only when the generated
 //! content changes.
 
-use super::*;
 use leeward_core::model::incident::Stage;
 use leeward_core::model::name::IncidentId;
+
+use super::*;
 
 fn marker() -> Marker {
     Marker::new(&IncidentId::parse("minio-a-1122").unwrap(), Stage::Protect)

@@ -8,14 +8,13 @@ use std::net::IpAddr;
 
 use http::Uri;
 use ipnet::IpNet;
-
 use leeward_core::failure::{Failure, refused};
 use leeward_core::redact::Resolved;
 
 const NO_PROXY_VARIABLES: [&str; 2] = ["NO_PROXY", "no_proxy"];
 
 /// Returns the proxy for `server`, or `None` for a direct connection. The URL can contain a password.
-pub fn from_environment(server: &Uri) -> Result<Option<Uri>, Failure> {
+pub(crate) fn from_environment(server: &Uri) -> Result<Option<Uri>, Failure> {
     let names = if uses_tls(server) {
         ["HTTPS_PROXY", "https_proxy"]
     } else {
@@ -52,7 +51,7 @@ pub fn from_environment(server: &Uri) -> Result<Option<Uri>, Failure> {
 }
 
 /// Returns the shell command that exempts `host` from the proxy, and keeps the other exemptions.
-pub fn bypass_command(host: &str) -> String {
+pub(crate) fn bypass_command(host: &str) -> String {
     let host = host.trim_matches(['[', ']']);
     let name = first_variable(NO_PROXY_VARIABLES).map_or("NO_PROXY", |(name, _)| name);
     let host = Resolved::new(host);

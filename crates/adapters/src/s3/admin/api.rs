@@ -5,15 +5,16 @@
 use std::time::{Duration, Instant};
 
 use jiff::Timestamp;
+use leeward_core::failure::Failure;
+use leeward_core::model::live::{ErrorReason, RequestError};
+use leeward_core::redact::redact_quoted;
+use leeward_core::suggestion::{Flag, Hint, placeholder};
 use reqwest::{Method, Url};
 use secrecy::ExposeSecret as _;
 use serde_json::Value;
 
 use super::encryption::{decrypt, encrypt};
-use leeward_core::failure::Failure;
 use crate::kubernetes::PortForwards;
-use leeward_core::model::live::{ErrorReason, RequestError};
-use leeward_core::redact::redact_quoted;
 use crate::s3::client::Client;
 use crate::s3::exchange::Exchange;
 use crate::s3::request::{RequestSigner, S3Request};
@@ -24,7 +25,6 @@ use crate::s3::runtime::block_on;
 use crate::s3::send::{send_and_read, time_left};
 use crate::s3::sign::canonical_query;
 use crate::s3::{S3Credentials, S3Location};
-use leeward_core::suggestion::{Flag, Hint, placeholder};
 
 const MAX_RESPONSE_BYTES: usize = 1024 * 1024;
 

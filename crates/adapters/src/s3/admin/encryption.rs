@@ -6,7 +6,6 @@
 use argon2::{Algorithm, Argon2, Block, Params, Version};
 use aws_lc_rs::aead::{AES_256_GCM, Aad, CHACHA20_POLY1305, LessSafeKey, Nonce, UnboundKey};
 use aws_lc_rs::pbkdf2;
-
 use leeward_core::failure::{Failure, external};
 
 const SALT_LEN: usize = 32;

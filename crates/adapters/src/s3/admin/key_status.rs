@@ -4,12 +4,12 @@
 use std::time::{Duration, Instant};
 
 use jiff::Timestamp;
+use leeward_core::model::live::{ErrorReason, RequestError};
 use reqwest::Method;
 use secrecy::SecretString;
 
 use super::api::{new_client, require_response, setup_error};
 use crate::kubernetes::PortForwards;
-use leeward_core::model::live::{ErrorReason, RequestError};
 use crate::s3::request::{RequestSigner, S3Request};
 use crate::s3::request_kind::RequestKind;
 use crate::s3::runtime::block_on;
@@ -23,7 +23,7 @@ use crate::s3::{S3Credentials, S3Location};
 ///
 /// # Errors
 /// Fails if the response is missing or inconclusive.
-pub fn is_access_key_rejected_via(
+pub fn is_access_key_rejected(
     forwards: &PortForwards,
     location: &S3Location,
     access_key: &SecretString,

@@ -14,6 +14,8 @@ mod own_keys;
 use std::time::{Duration, Instant};
 
 use jiff::Timestamp;
+use leeward_core::model::live::{ErrorReason, RequestError};
+use leeward_core::suggestion::{Flag, Hint, placeholder};
 use reqwest::Method;
 use secrecy::{ExposeSecret as _, SecretString};
 use serde_json::{Value, json};
@@ -23,10 +25,8 @@ use super::request::{RequestSigner, S3Request};
 use super::request_kind::RequestKind;
 use super::{S3Credentials, S3Location};
 use crate::kubernetes::PortForwards;
-use leeward_core::model::live::{ErrorReason, RequestError};
-use leeward_core::suggestion::{Flag, Hint, placeholder};
 use api::{AdminApi, unreadable_response};
-pub use key_status::is_access_key_rejected_via;
+pub use key_status::is_access_key_rejected;
 
 /// The display name of every access key that leeward creates.
 const KEY_NAME: &str = "leeward";
@@ -54,7 +54,7 @@ impl<'a> MinioAdmin<'a> {
     ///
     /// # Errors
     /// Fails if the server is not MinIO, is not ready, or does not respond.
-    pub fn connect_via(
+    pub fn connect(
         forwards: &PortForwards,
         location: &'a S3Location,
         admin_credentials: &'a S3Credentials,
@@ -94,16 +94,6 @@ impl<'a> MinioAdmin<'a> {
     /// # Errors
     /// After [`ErrorReason::Rejected`] or [`ErrorReason::Forbidden`], the key was not created.
     /// After other errors, it may exist.
-    pub fn create_key(
-        &self,
-        credentials: &S3Credentials,
-        policy: &Value,
-        expires: Option<Timestamp>,
-    ) -> Result<(), RequestError> {
-        self.add_service_account(credentials, policy, expires, None)
-    }
-
-    /// Like [`Self::create_key`], with a description.
     pub fn add_service_account(
         &self,
         credentials: &S3Credentials,

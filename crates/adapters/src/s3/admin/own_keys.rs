@@ -3,14 +3,14 @@
 //! If leeward creates a key without saving it in a key file, it records in the key's description on
 //! the server where the key comes from and which keys it replaces.
 
+use leeward_core::model::live::RequestError;
+use leeward_core::model::new_key::fingerprint;
+use leeward_core::model::server_key::{KeyOrigin, ServerKey};
 use reqwest::Method;
 use secrecy::{ExposeSecret as _, SecretString};
 
 use super::api::unreadable_response;
 use super::{KEY_NAME, MinioAdmin, NO_SUCH_KEY, NO_SUCH_USER, read_listing};
-use leeward_core::model::live::RequestError;
-use leeward_core::model::new_key::fingerprint;
-use leeward_core::model::server_key::{KeyOrigin, ServerKey};
 use crate::s3::S3Credentials;
 
 impl MinioAdmin<'_> {
@@ -22,10 +22,7 @@ impl MinioAdmin<'_> {
     pub const MAX_DESCRIPTION_BYTES: usize = 256;
 
     /// Returns the access keys that the description of `key` names.
-    pub fn replaced_keys(
-        &self,
-        key: &S3Credentials,
-    ) -> Result<Vec<SecretString>, RequestError> {
+    pub fn replaced_keys(&self, key: &S3Credentials) -> Result<Vec<SecretString>, RequestError> {
         let account = self
             .service_account(key.access_key.expose_secret())?
             .unwrap_or_default();

@@ -20,11 +20,11 @@ use aws_config::{BehaviorVersion, Region, imds};
 use aws_credential_types::Credentials;
 use aws_credential_types::provider::ProvideCredentials as _;
 use aws_credential_types::provider::error::CredentialsError;
+use leeward_core::failure::{Failure, external, refused};
+use leeward_core::redact::redact_lines;
 
 use super::S3Credentials;
 use super::runtime::block_on;
-use leeward_core::failure::{Failure, external, refused};
-use leeward_core::redact::redact_lines;
 use transport::Transport;
 
 /// The hint for a machine that has no identity.

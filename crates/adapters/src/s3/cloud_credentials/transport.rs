@@ -12,9 +12,9 @@ use aws_smithy_runtime_api::client::http::{
 use aws_smithy_runtime_api::client::orchestrator::{HttpRequest, HttpResponse};
 use aws_smithy_runtime_api::client::result::ConnectorError;
 use aws_smithy_types::body::SdkBody;
+use leeward_core::failure::{Failure, external};
 use regex::bytes::Regex;
 
-use leeward_core::failure::{Failure, external};
 use crate::net::small_request;
 
 /// The time limit for one attempt. The library makes up to three.

@@ -3,11 +3,11 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use leeward_core::model::yaml;
 use serde_json::Value;
 
 use super::decode_base64;
 use super::profile::{NOT_BASE64, NOT_LITERAL, Profile};
-use leeward_core::model::yaml;
 
 /// Returns one profile per object. It is named after the enclosing Kubernetes object, or else after
 /// its map key.

@@ -13,8 +13,9 @@ mod shell;
 mod table;
 mod validation;
 
-use super::key_text::decode_base64;
 use leeward_core::failure::{Failure, refused};
+
+use super::key_text::decode_base64;
 use alias_list::parse_alias_list;
 use assignments::parse_assignments;
 use documents::parse_json_or_yaml;

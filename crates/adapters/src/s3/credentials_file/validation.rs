@@ -2,10 +2,10 @@
 
 use std::sync::LazyLock;
 
+use leeward_core::failure::{Failure, refused};
 use regex::Regex;
 
 use super::profile::{Keys, NOT_BASE64, NOT_LITERAL, Setting, UNCLEAR, lines_naming};
-use leeward_core::failure::{Failure, refused};
 use crate::s3::key_text::{is_header_safe, is_valid_secret_key};
 
 const MAX_LISTED_LINES: usize = 9;

@@ -51,7 +51,7 @@ pub struct Entry {
 }
 
 impl Entry {
-    pub fn new(incident: Option<usize>, step: Step) -> Self {
+    pub(crate) fn new(incident: Option<usize>, step: Step) -> Self {
         Self {
             incident,
             step,
@@ -203,10 +203,10 @@ pub struct ProbeRecord {
 /// A part of a cluster's protection that this run could not check.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Unchecked {
-    pub level: Level,
+    pub(crate) level: Level,
     /// A noun phrase, such as "the binlogs".
-    pub subject: String,
-    pub reason: String,
+    pub(crate) subject: String,
+    pub(crate) reason: String,
 }
 
 impl Unchecked {

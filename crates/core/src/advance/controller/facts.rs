@@ -22,7 +22,7 @@ pub(super) const WRITE_FAULTS: [Cause; 3] =
     [Cause::StorageFull, Cause::QuotaExceeded, Cause::QuorumLost];
 
 /// A fact, or the cluster's result if it could not be read.
-pub type Read<T> = Result<T, Progress>;
+pub(crate) type Read<T> = Result<T, Progress>;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Request {

@@ -49,22 +49,22 @@ mod symptoms;
 mod verdict;
 mod way_out;
 
-use crate::advance::{AdvanceState, Progress, Protection, ProtectionState, Reason};
-use crate::lifecycle::Rollout;
-use fleet::Fleet;
-use reconciler::{Interrupt, Reconciler};
-
 pub use decision::{
     ChosenTarget, Deadline, Decision, DiagnosisRef, Entry, IncidentPlan, NewBackup, NewIncident,
     NextStage, ProbeRecord, Review, Step, Unchecked,
 };
 pub use facts::{
-    Diagnosed, Fact, Facts, Presence, Read, Rejection, Request, StoredData, TargetQuery, Targets,
+    Diagnosed, Fact, Facts, Presence, Rejection, Request, StoredData, TargetQuery, Targets,
     Verification, recommend_move,
 };
+use fleet::Fleet;
 pub use incidents::await_approval;
 pub use observed::{ClusterObjects, Commands, ObservedCluster, OpenIncident, Run, UnreadCluster};
 pub use pull_requests::{IncidentChoice, PullRequests, RescueGroup, StageGroup};
+use reconciler::{Interrupt, Reconciler};
+
+use crate::advance::{AdvanceState, Progress, Protection, ProtectionState, Reason};
+use crate::lifecycle::Rollout;
 
 /// Returns one decision for each cluster, and the pull requests that they share.
 ///

@@ -135,12 +135,12 @@ pub trait Commands {
 
 impl<'a> ObservedCluster<'a> {
     /// Identifies the server that the cluster's pods reach at an endpoint from Git.
-    pub fn server_at(&self, endpoint: &str) -> ServerId {
+    pub(crate) fn server_at(&self, endpoint: &str) -> ServerId {
         self.placement
             .server_at(endpoint, self.id.namespace.as_deref())
     }
 
-    pub fn server_of(&self, storage: &Storage) -> ServerId {
+    pub(crate) fn server_of(&self, storage: &Storage) -> ServerId {
         self.server_at(&storage.endpoint())
     }
 
@@ -344,12 +344,12 @@ impl OpenIncident {
     }
 
     /// Returns whether the incident is merged, or still may be.
-    pub fn is_active(&self) -> bool {
+    pub(crate) fn is_active(&self) -> bool {
         self.is_merged() || (self.rollout == Rollout::Proposed && !self.is_declined())
     }
 
     /// Returns whether the first pull request of the incident was closed.
-    pub fn is_declined(&self) -> bool {
+    pub(crate) fn is_declined(&self) -> bool {
         self.rollout == Rollout::Proposed
             && self
                 .pull_request()

@@ -10,7 +10,7 @@ use crate::model::duration::format_time;
 use crate::model::observed::BackupObject;
 
 /// The reason why a Backup goes, or the reason why it stays.
-pub type Verdict = Result<Release, Hold>;
+pub(crate) type Verdict = Result<Release, Hold>;
 
 /// What may be deleted of one cluster.
 #[derive(Debug, Clone, Default)]
@@ -100,7 +100,7 @@ impl DeletionPlan {
     }
 
     /// Returns the storages whose binlogs may be deleted.
-    pub fn released_binlogs(&self) -> impl Iterator<Item = &Storage> {
+    pub(crate) fn released_binlogs(&self) -> impl Iterator<Item = &Storage> {
         let binlogs = self.binlogs.iter();
         binlogs.filter_map(|(storage, hold)| hold.is_none().then_some(storage))
     }
@@ -111,7 +111,7 @@ impl DeletionPlan {
     }
 
     /// Names the times that no remaining backup is known to restore, if there are any.
-    pub fn describe_lost_restore_points(&self) -> Option<String> {
+    pub(crate) fn describe_lost_restore_points(&self) -> Option<String> {
         let mut periods = describe_periods(&self.lost_restore_points);
         // The words do not show seconds.
         periods.dedup();
@@ -121,7 +121,7 @@ impl DeletionPlan {
 
 impl Hold {
     /// Returns whether the hold is normal, so that nobody has to act on it.
-    pub fn is_expected(&self) -> bool {
+    pub(crate) fn is_expected(&self) -> bool {
         !matches!(
             self,
             Self::BeingDeleted
@@ -132,7 +132,7 @@ impl Hold {
     }
 
     /// Returns whether a person can lift the hold by naming the Backup.
-    pub fn can_be_lifted(&self) -> bool {
+    pub(crate) fn can_be_lifted(&self) -> bool {
         match self {
             Self::UnknownType(_) => false,
             Self::Incident(_) | Self::ProbeRecord => true,
@@ -150,7 +150,7 @@ impl Hold {
     }
 
     /// Returns the same words for all holds of one kind.
-    pub fn summary(&self) -> &'static str {
+    pub(crate) fn summary(&self) -> &'static str {
         match self {
             Self::Unfinished => "a Backup is still running",
             Self::BeingDeleted => {

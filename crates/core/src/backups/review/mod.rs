@@ -21,7 +21,8 @@ use crate::model::backup::{BackupSpec, Schedule, Storage, unknown_backup_type};
 use crate::model::name::parse_object_name;
 use crate::model::observed::{BackupObject, RestoreObject};
 use crate::suggestion::{Flag, Hint, placeholder};
-pub use decision::{DeletionPlan, Expiry, Hold, Release, Verdict};
+pub use decision::{DeletionPlan, Expiry};
+pub(crate) use decision::{Hold, Release, Verdict};
 pub use incidents::IncidentFacts;
 
 /// The value of `--delete-script` that gives up every candidate on the selected storages.
@@ -55,7 +56,7 @@ pub struct DeletionReview<'a> {
 
 impl<'a> DeletionReview<'a> {
     /// Returns the Backups for which [`Self::decide`] has a verdict.
-    pub fn candidates(self) -> impl Iterator<Item = &'a BackupObject> {
+    pub(crate) fn candidates(self) -> impl Iterator<Item = &'a BackupObject> {
         self.backups.iter().filter(move |backup| {
             self.is_selected(&backup.storage)
                 && (backup.tested_change.is_some() || !self.spec.uses(&backup.storage))

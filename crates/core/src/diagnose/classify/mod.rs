@@ -18,11 +18,12 @@ mod tests;
 mod transport;
 mod unknown;
 
-use self::signature::Signature;
-use super::parse::{ParsedLine, Peer};
 pub(super) use cluster::SECRET_NEWLINE_SIGNATURE;
 pub(super) use operator::{BACKUP_ENDED, BACKUP_STARTED, LOCK_SIGNATURE, SCHEDULE_SIGNATURE};
 pub(super) use s3::UPLOAD_SIGNATURE;
+
+use self::signature::Signature;
+use super::parse::{ParsedLine, Peer};
 
 static ALL_TABLES: [&[Signature]; 12] = [
     restore::SIGNATURES,

@@ -9,7 +9,7 @@ use crate::model::setting::Setting;
 
 /// The meaning of a line that matches a signature.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum LineMeaning {
+pub(crate) enum LineMeaning {
     /// A specific cause, with the confidence that this line alone gives.
     Cause(Cause, Confidence),
     /// A failure with no specific cause.
@@ -51,7 +51,7 @@ pub enum LineMeaning {
 
 /// The access that a probe confirmed. Each level includes the previous ones.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum AccessLevel {
+pub(crate) enum AccessLevel {
     /// DNS, the connection and the certificate work.
     Reach,
     /// The key can list the bucket, so the region and the clock are also correct.
@@ -89,13 +89,13 @@ pub(crate) mod source {
 
 /// A class of log lines.
 #[derive(Debug, Clone, Copy)]
-pub struct Signature {
+pub(crate) struct Signature {
     /// The name in reports. Signatures that differ only in their pattern or advice share it.
-    pub id: &'static str,
+    pub(crate) id: &'static str,
     /// The meaning of a matching line.
-    pub meaning: LineMeaning,
+    pub(crate) meaning: LineMeaning,
     /// Where the message is documented.
-    pub source: &'static str,
+    pub(crate) source: &'static str,
     pub(crate) specificity: Specificity,
     pub(crate) pattern: Pattern,
     /// Whether the cause is a state that its program logs at level `INFO`.

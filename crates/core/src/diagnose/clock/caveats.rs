@@ -11,7 +11,7 @@ pub(super) const LIFECYCLE_QUESTION: &str =
     "whether lifecycle rules of a bucket delete old backups";
 
 /// Lists the questions that the available data cannot answer.
-pub fn unknowns(facts: &ClockFacts<'_>) -> Vec<String> {
+pub(crate) fn unknowns(facts: &ClockFacts<'_>) -> Vec<String> {
     let mut unknown = Vec::new();
     if facts.live.is_none() {
         let reason = if facts.read_failed {
@@ -61,7 +61,7 @@ pub fn unknowns(facts: &ClockFacts<'_>) -> Vec<String> {
 
 /// Lists the settings that prevent scheduled backups or crash the operator
 /// (docs/internals/operator.md 12.32).
-pub fn warnings(facts: &ClockFacts<'_>) -> Vec<String> {
+pub(crate) fn warnings(facts: &ClockFacts<'_>) -> Vec<String> {
     let mut warnings = Vec::new();
     if facts.is_paused() {
         warnings.push("the cluster is paused (`spec.pause`): no backup runs".to_owned());
@@ -99,7 +99,7 @@ fn is_never_due(facts: &ClockFacts<'_>, schedule: &Schedule) -> bool {
 }
 
 /// Lists the unchecked assumptions behind the risk clock.
-pub fn assumptions(facts: &ClockFacts<'_>) -> Vec<String> {
+pub(crate) fn assumptions(facts: &ClockFacts<'_>) -> Vec<String> {
     let crons: Vec<Cron> = facts
         .backup
         .schedules

@@ -16,11 +16,11 @@ use crate::model::binlog::BinlogExpiry;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Expiries {
     /// The age in days at which the rule deletes an object.
-    pub days: u32,
+    pub(crate) days: u32,
     /// The earliest expiry of the oldest successful backup.
-    pub oldest: Option<Timestamp>,
+    pub(crate) oldest: Option<Timestamp>,
     /// The earliest expiry of the newest successful backup.
-    pub newest: Option<Timestamp>,
+    pub(crate) newest: Option<Timestamp>,
 }
 
 /// When the database nodes may purge binlogs that have not been uploaded.
@@ -28,20 +28,20 @@ pub struct Expiries {
 pub struct BinlogClock {
     /// How long the nodes keep binlogs.
     #[serde(flatten)]
-    pub expiry: BinlogExpiry,
+    pub(crate) expiry: BinlogExpiry,
     /// The earliest time at which a binlog written after the newest restore point may be purged.
-    pub safe_until: Option<Timestamp>,
+    pub(crate) safe_until: Option<Timestamp>,
 }
 
 /// The deadline for acting before data is lost.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ActBefore {
     /// The time of the deadline.
-    pub at: Timestamp,
+    pub(crate) at: Timestamp,
     /// The data that is lost then.
-    pub reason: FirstLoss,
+    pub(crate) reason: FirstLoss,
     /// Whether the deadline has passed.
-    pub is_past: bool,
+    pub(crate) is_past: bool,
 }
 
 /// The data that expires first.
@@ -49,7 +49,7 @@ pub struct ActBefore {
     Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
 )]
 #[serde(rename_all = "kebab-case")]
-pub enum FirstLoss {
+pub(crate) enum FirstLoss {
     /// Nodes purge binlogs that were not collected: changes between the newest restorable point and
     /// the next full backup.
     BinlogsPurged,

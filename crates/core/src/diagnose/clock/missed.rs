@@ -21,35 +21,35 @@ const MAX_RUNS: usize = 100_000;
 /// The runs that a schedule missed since its last successful backup, or since its first Backup if
 /// none succeeded.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct MissedRuns {
+pub(crate) struct MissedRuns {
     /// The start of the counted period.
-    pub since: Timestamp,
+    pub(crate) since: Timestamp,
     /// Runs that were due and made no Backup object.
     #[serde(rename = "without_backup")]
-    pub skipped_count: u32,
+    pub(crate) skipped_count: u32,
     /// The due time of the first run without a Backup.
     #[serde(rename = "first_without")]
-    pub first_skipped_at: Option<Timestamp>,
+    pub(crate) first_skipped_at: Option<Timestamp>,
     /// The due time of the last run without a Backup.
     #[serde(rename = "last_without")]
-    pub last_skipped_at: Option<Timestamp>,
+    pub(crate) last_skipped_at: Option<Timestamp>,
     /// Runs whose Backup failed.
     #[serde(rename = "failed")]
-    pub failed_count: u32,
+    pub(crate) failed_count: u32,
     /// The creation time of the first failed Backup.
     #[serde(rename = "first_failed")]
-    pub first_failed_at: Option<Timestamp>,
+    pub(crate) first_failed_at: Option<Timestamp>,
     /// The creation time of the last failed Backup.
     #[serde(rename = "last_failed")]
-    pub last_failed_at: Option<Timestamp>,
+    pub(crate) last_failed_at: Option<Timestamp>,
     /// Runs whose Backup has not finished.
     #[serde(rename = "unfinished")]
-    pub unfinished_count: u32,
+    pub(crate) unfinished_count: u32,
 }
 
 impl MissedRuns {
     /// Returns the number of runs that were skipped or failed.
-    pub fn count(&self) -> u32 {
+    pub(crate) fn count(&self) -> u32 {
         self.skipped_count + self.failed_count
     }
 }

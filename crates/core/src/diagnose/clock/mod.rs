@@ -11,16 +11,6 @@ mod missed;
 mod restore_points;
 mod versions;
 
-pub use caveats::{assumptions, unknowns, warnings};
-pub use deadlines::{ActBefore, BinlogClock, Expiries, FirstLoss};
-pub use facts::{BucketRules, ClockFacts, LiveBackupState, ReplacedSchedule};
-pub(crate) use missed::BACKUP_CREATION_GRACE;
-pub use missed::MissedRuns;
-pub use restore_points::{
-    OverdueBinlogs, PitrCoverage, PitrState, RestorePoint, SuccessfulBackup, UnusableBackup,
-};
-pub use versions::compute_for_versions;
-
 use jiff::{SignedDuration, Timestamp};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -28,7 +18,15 @@ use serde::{Deserialize, Serialize};
 use crate::integrity::CheckedBackups;
 use crate::model::backup::Schedule;
 use crate::redact::serialize_resolved;
+pub(crate) use caveats::{assumptions, unknowns, warnings};
+pub(crate) use deadlines::{ActBefore, BinlogClock, Expiries, FirstLoss};
 use facts::infer_cron;
+pub use facts::{BucketRules, ClockFacts, LiveBackupState, ReplacedSchedule};
+pub(crate) use missed::{BACKUP_CREATION_GRACE, MissedRuns};
+pub(crate) use restore_points::{
+    OverdueBinlogs, PitrCoverage, PitrState, RestorePoint, SuccessfulBackup, UnusableBackup,
+};
+pub use versions::compute_for_versions;
 
 /// How much data is at risk and how much time is left to act. The field names are part of the JSON
 /// output.
@@ -108,30 +106,30 @@ pub enum ClockFrom {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ScheduleClock {
     /// Its name.
-    pub name: String,
+    pub(crate) name: String,
     /// Its storage.
-    pub storage: String,
+    pub(crate) storage: String,
     /// Its cron.
     #[serde(serialize_with = "serialize_resolved")]
-    pub cron: String,
+    pub(crate) cron: String,
     /// The next due time. Null if the cron is invalid or never due, the cluster is paused, or the
     /// schedule was replaced.
     #[serde(rename = "next")]
-    pub next_run_at: Option<Timestamp>,
+    pub(crate) next_run_at: Option<Timestamp>,
     /// When its newest successful backup completed.
     #[serde(rename = "last_good")]
-    pub last_success_at: Option<Timestamp>,
+    pub(crate) last_success_at: Option<Timestamp>,
     /// The runs missed since then. Null if unknown.
     #[serde(rename = "missed")]
-    pub missed_runs: Option<MissedRuns>,
+    pub(crate) missed_runs: Option<MissedRuns>,
     /// How many successful backups retention keeps. Null means all.
     #[serde(rename = "keeps")]
-    pub retention_count: Option<u64>,
+    pub(crate) retention_count: Option<u64>,
     /// Whether retention deletes the data with the Backup.
-    pub deletes_data: bool,
+    pub(crate) deletes_data: bool,
     /// The backup that retention deletes after the next successful run.
     #[serde(rename = "evicts")]
-    pub next_pruned_backup: Option<String>,
+    pub(crate) next_pruned_backup: Option<String>,
 }
 
 /// Computes the risk clock.

@@ -16,17 +16,17 @@ use crate::model::observed::{BackupObject, BackupState};
 #[schemars(rename = "Good")]
 pub struct SuccessfulBackup {
     /// The name of the Backup.
-    pub name: String,
+    pub(crate) name: String,
     /// The schedule that made it.
-    pub schedule: Option<String>,
+    pub(crate) schedule: Option<String>,
     /// Its storage.
-    pub storage: String,
+    pub(crate) storage: String,
     /// When the backup completed.
     #[serde(rename = "at")]
-    pub completed_at: Timestamp,
+    pub(crate) completed_at: Timestamp,
     /// When the backup started. Lifecycle expiry is calculated from this time.
     #[serde(skip)]
-    pub started_at: Timestamp,
+    pub(crate) started_at: Timestamp,
 }
 
 /// A point in time that the cluster can be restored to.
@@ -34,44 +34,44 @@ pub struct SuccessfulBackup {
 #[schemars(rename = "Restorable")]
 pub struct RestorePoint {
     /// The time that the restore reaches.
-    pub at: Timestamp,
+    pub(crate) at: Timestamp,
     /// The Backup that the restore starts from.
-    pub backup: String,
+    pub(crate) backup: String,
     /// Whether the restore replays binlogs. If not, it stops at the end of the backup.
     #[serde(rename = "by_binlogs")]
-    pub replays_binlogs: bool,
+    pub(crate) replays_binlogs: bool,
     /// A failed storage that must be available again for this restore.
     #[serde(rename = "needs")]
-    pub required_failed_storage: Option<String>,
+    pub(crate) required_failed_storage: Option<String>,
     /// Whether the backup and the binlogs were checked in their buckets. If not, the time is only
     /// the operator's report.
     #[serde(default, rename = "checked")]
-    pub is_checked: bool,
+    pub(crate) is_checked: bool,
 }
 
 /// A backup that is damaged, or that the binlogs do not continue.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct UnusableBackup {
     /// The name of the Backup.
-    pub name: String,
+    pub(crate) name: String,
     /// What is wrong.
     #[serde(rename = "fact")]
-    pub reason: String,
+    pub(crate) reason: String,
 }
 
 /// An upload of binlogs that was due: none reaches the newest backup, or the collector has stopped.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct OverdueBinlogs {
     /// The name of the Backup.
-    pub backup: String,
+    pub(crate) backup: String,
     /// The storage that the collector writes to.
-    pub storage: String,
+    pub(crate) storage: String,
     /// When the upload was due.
-    pub due_at: Timestamp,
+    pub(crate) due_at: Timestamp,
     /// The collector's last write, if it is known to have stopped. Otherwise the database may just
     /// have had no writes.
     #[serde(default)]
-    pub collector_stopped_at: Option<Timestamp>,
+    pub(crate) collector_stopped_at: Option<Timestamp>,
 }
 
 /// The status of point-in-time recovery.
@@ -79,24 +79,24 @@ pub struct OverdueBinlogs {
 #[schemars(rename = "Pitr")]
 pub struct PitrCoverage {
     /// Whether binlogs are collected.
-    pub state: PitrState,
+    pub(crate) state: PitrState,
     /// The latest restorable time.
     #[serde(rename = "until")]
-    pub restorable_until: Option<Timestamp>,
+    pub(crate) restorable_until: Option<Timestamp>,
     /// Whether that time was checked in the buckets. If not, it is only the operator's report.
     #[serde(default, rename = "checked")]
-    pub is_checked: bool,
+    pub(crate) is_checked: bool,
     /// The Backup after which the binlogs have a gap.
     #[serde(rename = "backup")]
-    pub backup_before_gap: Option<String>,
+    pub(crate) backup_before_gap: Option<String>,
     /// The binlog storage, if it has failed.
-    pub failed_storage: Option<String>,
+    pub(crate) failed_storage: Option<String>,
 }
 
 /// Whether point-in-time recovery is on, and how far it reaches.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
-pub enum PitrState {
+pub(crate) enum PitrState {
     Off,
     /// Enabled. The cluster was not read, so the latest restorable time is unknown.
     On,

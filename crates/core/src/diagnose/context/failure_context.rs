@@ -46,16 +46,16 @@ pub struct FailureContext {
 pub struct FailurePeriod {
     /// The first failure after the last success.
     #[serde(rename = "at")]
-    pub started_at: Timestamp,
+    pub(crate) started_at: Timestamp,
     /// How many Backups failed.
     #[serde(rename = "failed")]
-    pub failed_count: usize,
+    pub(crate) failed_count: usize,
     /// How many Backups are stuck.
     #[serde(rename = "unfinished")]
-    pub stuck_count: usize,
+    pub(crate) stuck_count: usize,
     /// How many scheduled runs created no Backup.
     #[serde(rename = "missed")]
-    pub missed_count: u32,
+    pub(crate) missed_count: u32,
 }
 
 impl FailurePeriod {
@@ -76,12 +76,12 @@ impl FailurePeriod {
 #[schemars(rename = "GoodBackup")]
 pub struct LastGoodBackup {
     /// The name of the Backup.
-    pub name: String,
+    pub(crate) name: String,
     /// When the backup completed.
     #[serde(rename = "at")]
-    pub completed_at: Timestamp,
+    pub(crate) completed_at: Timestamp,
     /// The schedule that created it, or null for a manual backup.
-    pub schedule: Option<String>,
+    pub(crate) schedule: Option<String>,
 }
 
 /// A Backup that is being deleted (docs/internals/operator.md 12.6).
@@ -89,17 +89,17 @@ pub struct LastGoodBackup {
 #[schemars(rename = "Going")]
 pub struct PendingDeletion {
     /// The name of the Backup.
-    pub name: String,
+    pub(crate) name: String,
     /// Its storage.
-    pub storage: String,
+    pub(crate) storage: String,
     /// Where its data is stored.
-    pub destination: String,
+    pub(crate) destination: String,
     /// The finalizer that deletes the data.
     #[serde(skip)]
-    pub finalizer: String,
+    pub(crate) finalizer: String,
     /// The index of that finalizer in `metadata.finalizers`.
     #[serde(skip)]
-    pub finalizer_index: usize,
+    pub(crate) finalizer_index: usize,
 }
 
 impl FailureContext {

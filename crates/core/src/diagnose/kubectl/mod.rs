@@ -13,15 +13,14 @@ mod table;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-pub use inspection::Inspection;
-pub(crate) use inspection::InspectionTarget;
+pub(crate) use inspection::{Inspection, InspectionTarget};
 pub(super) use reading::{ObjectStatus, Reading, StatusDetail};
 pub(super) use restores::restore_status;
+use table::TableKind;
 pub(super) use table::{find_namespace_option, is_header};
 
 use super::classify::signature::LineMeaning;
 use super::text::log_metadata::strip_time_prefix;
-use table::TableKind;
 
 const MAX_LISTED_NAMESPACES: usize = 5;
 

@@ -246,21 +246,13 @@ impl Observed {
 
     /// Computes the data at risk and the time left to act, given the names of the failed
     /// storages. Returns `None` if the cluster was unreadable.
-    pub fn risk_clock(&self, failed_storages: &[String]) -> Option<RiskClock> {
-        self.risk_clock_for(self.backup_spec.as_ref()?, failed_storages)
+    pub(crate) fn risk_clock(&self, failed_storages: &[String]) -> Option<RiskClock> {
+        self.risk_clock_for(self.backup_spec.as_ref()?, failed_storages, None)
     }
 
-    /// Like [`Self::risk_clock`], but with other backup settings.
+    /// Like [`Self::risk_clock`], but with other backup settings, and with the version to use if
+    /// the operator's pods show none.
     pub fn risk_clock_for(
-        &self,
-        backup_spec: &BackupSpec,
-        failed_storages: &[String],
-    ) -> Option<RiskClock> {
-        self.risk_clock_with_operator(backup_spec, failed_storages, None)
-    }
-
-    /// Like [`Self::risk_clock_for`], with the version to use if the operator's pods show none.
-    pub fn risk_clock_with_operator(
         &self,
         backup_spec: &BackupSpec,
         failed_storages: &[String],
@@ -308,12 +300,12 @@ impl Observed {
     }
 
     /// Returns a Backup by its name.
-    pub fn backup(&self, name: &str) -> Option<&BackupObject> {
+    pub(crate) fn backup(&self, name: &str) -> Option<&BackupObject> {
         self.backups.iter().find(|backup| backup.meta.name == name)
     }
 
     /// Returns a storage of the cluster.
-    pub fn storage(&self, name: &str) -> Option<&Storage> {
+    pub(crate) fn storage(&self, name: &str) -> Option<&Storage> {
         self.backup_spec.as_ref()?.storages.get(name)
     }
 
@@ -347,12 +339,12 @@ impl Observed {
     }
 
     /// Returns the pods of a Backup, the oldest first.
-    pub fn pods_of<'a>(&'a self, backup: &'a str) -> impl Iterator<Item = &'a PodState> {
+    pub(crate) fn pods_of<'a>(&'a self, backup: &'a str) -> impl Iterator<Item = &'a PodState> {
         self.pods.iter().filter(move |pod| pod.backup == backup)
     }
 
     /// Returns whether reading the objects with this label failed.
-    pub fn failed_to_read(&self, label: &str) -> bool {
+    pub(crate) fn failed_to_read(&self, label: &str) -> bool {
         self.failed_reads
             .iter()
             .any(|failed_read| failed_read.label == label)

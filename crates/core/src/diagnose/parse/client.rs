@@ -48,7 +48,7 @@ const FORMATS: [(Client, &str); 7] = [
 /// A program or library whose error format is known.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-pub enum Client {
+pub(crate) enum Client {
     /// xbcloud, which uploads full backups.
     Xbcloud,
     /// The AWS CLI, or its library botocore.

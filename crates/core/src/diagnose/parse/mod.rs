@@ -19,13 +19,13 @@ use serde::{Deserialize, Serialize};
 
 use super::text::line_text::without_names;
 use super::text::log_metadata::strip_metadata;
-pub use client::Client;
+pub(crate) use client::Client;
 pub(super) use job::{JOB_MARKERS, detect_job};
-pub use peer::Peer;
+pub(crate) use peer::Peer;
 pub(super) use peer::{is_database_host, is_named_like_a_storage};
 pub(super) use severity::{ERROR_MARKERS, Severity};
 use step::FailedStep;
-pub use step::Step;
+pub(crate) use step::Step;
 
 /// The operator appends a stack trace to an error, in one of these JSON fields.
 const STACK_TRACE_FIELDS: [&str; 2] = ["\"errorVerbose\"", "\"stacktrace\""];
@@ -35,16 +35,16 @@ const STACK_TRACE_FIELDS: [&str; 2] = ["\"errorVerbose\"", "\"stacktrace\""];
 pub struct ErrorFields {
     /// The program or library that wrote the line.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub client: Option<Client>,
+    pub(crate) client: Option<Client>,
     /// The step that failed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub step: Option<Step>,
+    pub(crate) step: Option<Step>,
     /// The HTTP status of the response.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub status: Option<u16>,
+    pub(crate) status: Option<u16>,
     /// The S3 error code. If the client prints only the message, the code of that message.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub code: Option<String>,
+    pub(crate) code: Option<String>,
 }
 
 impl ErrorFields {

@@ -61,7 +61,7 @@ const STEP_NAMES: [(Step, &str); 7] = [
 /// A step of a client that can fail.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-pub enum Step {
+pub(crate) enum Step {
     /// Checking that the bucket exists. This is a client's first request.
     CheckBucket,
     /// Listing objects.

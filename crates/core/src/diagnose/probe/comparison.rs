@@ -48,19 +48,19 @@ pub struct ProbeSummary {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Contradiction {
     /// The kind of disagreement.
-    pub kind: Mismatch,
+    pub(crate) kind: Mismatch,
     /// The cause according to the logs.
     #[serde(rename = "logs")]
-    pub log_cause: Cause,
+    pub(crate) log_cause: Cause,
     /// The cause according to the probe.
     #[serde(rename = "probe")]
-    pub probe_cause: Cause,
+    pub(crate) probe_cause: Cause,
 }
 
 /// How the logs and the probe disagree.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-pub enum Mismatch {
+pub(crate) enum Mismatch {
     /// The logs show a failure of an operation that worked in the probe.
     OnlyTheLogs,
     /// The logs are healthy, but the probe failed.
@@ -71,7 +71,7 @@ pub enum Mismatch {
 
 impl Contradiction {
     /// Explains the disagreement in one sentence.
-    pub fn explanation(&self) -> String {
+    pub(crate) fn explanation(self) -> String {
         let logs = self.log_cause.name();
         let probe = self.probe_cause.name();
         match self.kind {

@@ -135,7 +135,7 @@ pub enum NextStep {
 
 impl Decision {
     /// Returns the advice with its condition, without a final full stop.
-    pub fn advice(&self) -> String {
+    pub(crate) fn advice(&self) -> String {
         match self.condition {
             Some(condition) => format!("{condition}: {}", self.text),
             None => self.text.clone(),
@@ -190,23 +190,9 @@ impl Decision {
 }
 
 /// Decides the remedy and the next step for `diagnosis`.
-pub fn decide(
-    diagnosis: &Diagnosis,
-    evidence: &Evidence,
-    settings: &SettingsEvidence,
-    intent: Intent,
-) -> Decision {
-    decide_with_versions(
-        diagnosis,
-        evidence,
-        settings,
-        intent,
-        RestoreVersions::default(),
-    )
-}
-
-/// Like [`decide`], with the versions that Git declares. Those of the live cluster take precedence.
-pub fn decide_with_versions(
+///
+/// `versions` are those that Git declares. Those of the live cluster take precedence.
+pub fn decide_remedy(
     diagnosis: &Diagnosis,
     evidence: &Evidence,
     settings: &SettingsEvidence,

@@ -7,10 +7,10 @@ use crate::diagnose::settings::failing_storage::FailingStorage;
 use crate::diagnose::settings::settings_evidence::SettingsEvidence;
 use crate::diagnose::weigh::suspect::Suspect;
 use crate::model::cause::{Cause, Remedy};
+use crate::model::raw_url::RawUrl;
 use crate::model::setting::{Setting, SuggestedSetting};
 use crate::model::version::{Quirk, VersionRules};
 use crate::redact::{REDACTED, Resolved, redact_quoted};
-use crate::model::raw_url::RawUrl;
 
 /// The first minor `crVersion` whose binlog collector has a time limit
 /// (docs/internals/operator.md 13).

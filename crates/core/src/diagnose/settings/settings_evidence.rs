@@ -70,12 +70,12 @@ pub enum EarlierSettings {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct CommitSummary {
     /// The full id.
-    pub id: String,
+    pub(crate) id: String,
     /// The committer date.
     #[serde(rename = "at")]
-    pub committed_at: Timestamp,
+    pub(crate) committed_at: Timestamp,
     /// The first line of the message, with secrets masked.
-    pub subject: String,
+    pub(crate) subject: String,
 }
 
 impl SettingsEvidence {
@@ -95,7 +95,7 @@ impl CommitSummary {
 
     /// Returns the first digits of the id. Saved evidence is untrusted, so other characters are
     /// dropped.
-    pub fn short_id(&self) -> String {
+    pub(crate) fn short_id(&self) -> String {
         let digits = self.id.chars().filter(char::is_ascii_hexdigit);
         digits.take(SHORT_ID_LENGTH).collect()
     }

@@ -34,13 +34,13 @@ pub struct StorageSettings {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct SettingChange {
     /// The field, relative to the storage.
-    pub field: String,
+    pub(crate) field: String,
     /// The earlier value, or null if the field was not set.
     #[serde(serialize_with = "serialize_resolved")]
-    pub from: Option<String>,
+    pub(crate) from: Option<String>,
     /// The current value, or null if the field is not set.
     #[serde(serialize_with = "serialize_resolved")]
-    pub to: Option<String>,
+    pub(crate) to: Option<String>,
 }
 
 impl StorageSettings {

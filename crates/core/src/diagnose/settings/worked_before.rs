@@ -34,19 +34,19 @@ const FIRST_MANUAL_BACKUP: SignedDuration = SignedDuration::from_hours(24);
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct WorkedBefore {
     /// The answer. Only `yes` shows an outage.
-    pub answer: TrackRecord,
+    pub(crate) answer: TrackRecord,
     /// The evidence in a sentence.
-    pub reason: String,
+    pub(crate) reason: String,
     /// The changed settings that can explain the failure, the likeliest first.
     #[serde(default)]
-    pub changes: Vec<SettingChange>,
+    pub(crate) changes: Vec<SettingChange>,
     /// The commit that changed the settings or added the storage.
-    pub commit: Option<CommitSummary>,
+    pub(crate) commit: Option<CommitSummary>,
     /// A time since which Git has had the same settings, if that is long enough for backups to have
     /// run. It does not show that they succeeded.
-    pub unchanged_since: Option<Timestamp>,
+    pub(crate) unchanged_since: Option<Timestamp>,
     /// The part of Git's history that was not searched, and why.
-    pub unchecked: Option<String>,
+    pub(crate) unchecked: Option<String>,
 }
 
 /// The record of a storage with its current settings.

@@ -21,7 +21,7 @@ fn report_with(logs: &[&str], endpoint: Option<&str>, operator: Option<&str>) ->
     };
     let diagnosis = diagnose(&evidence);
     let versions = RestoreVersions::parse(operator, "");
-    let decision = decide_with_versions(
+    let decision = decide_remedy(
         &diagnosis,
         &evidence,
         &SettingsEvidence::default(),

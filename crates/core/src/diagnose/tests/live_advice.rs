@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 
 use crate::diagnose::*;
+use crate::integrity::RestoreVersions;
 
 const EXPIRED: &str =
     "Put \"https://full.example/b\": x509: certificate has expired or is not yet valid";
@@ -71,11 +72,12 @@ fn evidence(snapshot: &ClusterSnapshot, log: &str) -> Evidence {
 
 fn advise(snapshot: &ClusterSnapshot, log: &str) -> Decision {
     let evidence = evidence(snapshot, log);
-    decide(
+    decide_remedy(
         &diagnose(&evidence),
         &evidence,
         &SettingsEvidence::default(),
         Intent::default(),
+        RestoreVersions::default(),
     )
 }
 

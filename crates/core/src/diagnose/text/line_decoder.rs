@@ -95,7 +95,6 @@ impl LineDecoder {
         let _progress = self.decoder.decode_to_string(block, &mut text, is_last);
         self.pending.extend_from_slice(text.as_bytes());
     }
-
 }
 
 /// Truncates an overlong line. The cut is at a space, because a partial secret might not be
@@ -150,5 +149,4 @@ mod tests {
             }
         }
     }
-
 }

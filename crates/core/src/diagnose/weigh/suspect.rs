@@ -78,7 +78,7 @@ impl Suspect {
     /// is wrong.
     ///
     /// A proxy that modifies requests also breaks signatures, and a new key would not help then.
-    pub fn may_be_a_proxy(&self) -> bool {
+    pub(crate) fn may_be_a_proxy(&self) -> bool {
         self.cause == Cause::SecretKeyWrong
             && !self
                 .citations
@@ -88,7 +88,7 @@ impl Suspect {
 
     /// Returns whether the cause is only `Possible` and was seen only from outside the cluster.
     /// That is too little evidence to move backups or rotate keys.
-    pub fn is_only_possible_from_here(&self) -> bool {
+    pub(crate) fn is_only_possible_from_here(&self) -> bool {
         self.confidence == Confidence::Possible && self.is_from_outside
     }
 }

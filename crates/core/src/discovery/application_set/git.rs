@@ -1,6 +1,7 @@
 //! The `git` generator, which yields an output for each selected folder, or for each set of
 //! parameters in the selected files.
 
+use leeward_kustomize::files::Entry;
 use serde_json::{Value, json};
 
 use super::output::Output;
@@ -10,7 +11,6 @@ use crate::discovery::read_error::UnreadableFile;
 use crate::discovery::rendering::read_text;
 use crate::discovery::scan::TreeScan;
 use crate::failure::{Failure, refused};
-use leeward_kustomize::files::Entry;
 use crate::model::json_fields::{items, non_empty};
 use crate::model::path::RepoPath;
 use crate::model::revision::Revision;

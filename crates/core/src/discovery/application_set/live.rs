@@ -49,13 +49,13 @@ impl UnsettledSet {
     }
 
     /// Returns why Git does not settle one of its Applications.
-    pub fn doubt(&self) -> &str {
+    pub(crate) fn doubt(&self) -> &str {
         &self.doubt
     }
 
     /// Returns whether this set generates every Application that `other` does. Applications without
     /// a root are compared only by name, because a preview shows none of their objects anyway.
-    pub fn includes(&self, other: &Self) -> bool {
+    pub(crate) fn includes(&self, other: &Self) -> bool {
         let to_text = |output: &Parameters| json!(output).to_string();
         let has_all_outputs = || {
             let own: BTreeSet<String> = self.outputs.iter().map(to_text).collect();

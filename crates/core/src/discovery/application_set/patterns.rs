@@ -7,9 +7,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 
 use globset::{GlobBuilder, GlobMatcher};
+use leeward_kustomize::files::Entry;
 use serde_json::Value;
 
-use leeward_kustomize::files::Entry;
 use crate::model::json_fields::items;
 
 /// The characters that make a pattern more than a literal path.

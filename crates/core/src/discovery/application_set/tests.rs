@@ -1,9 +1,9 @@
 //! Expands whole sets against small trees in memory.
 
+use leeward_kustomize::files::{Entry, Memory};
 use serde_json::json;
 
 use super::*;
-use leeward_kustomize::files::{Entry, Memory};
 use crate::model::yaml;
 
 const THIS_REPOSITORY: &str = "here";

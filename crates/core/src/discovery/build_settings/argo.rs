@@ -2,6 +2,8 @@
 //! `kustomize edit`.
 
 use anyhow::Context as _;
+use leeward_kustomize::encoding;
+use leeward_kustomize::files::Files;
 use serde_json::{Map, Value, json};
 
 use super::BuildSettings;
@@ -9,8 +11,6 @@ use super::edit::Edit;
 use super::settings::Setting;
 use crate::discovery::documents::merge_values;
 use crate::discovery::read_build_input;
-use leeward_kustomize::encoding;
-use leeward_kustomize::files::Files;
 use crate::model::argo::argo_sources;
 use crate::model::json_fields::{indexed_entries, non_empty};
 use crate::model::path::RepoPath;

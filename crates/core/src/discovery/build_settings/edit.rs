@@ -1,8 +1,8 @@
 //! The edits that controllers make to a kustomization before they build it.
 
+use leeward_kustomize::files::Files;
 use serde_json::{Map, Value, json};
 
-use leeward_kustomize::files::Files;
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
 use crate::model::yaml;

@@ -14,13 +14,12 @@ mod whole_folder;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use leeward_kustomize::files::{Files, Patched};
 use serde_json::{Map, Value, json};
 
 use super::kustomization::{self, DEFAULT_FILE_NAME, Kustomization};
 use super::{Controller, Owner, Root, list_local_inputs, read_build_input};
-use leeward_kustomize::files::{Files, Patched};
 use crate::model::path::RepoPath;
-
 pub(crate) use argo::is_evaluated as is_evaluated_argo_option;
 pub(crate) use flux::BUILD_FIELDS as FLUX_BUILD_FIELDS;
 pub use settings::BuildSettings;

@@ -52,7 +52,7 @@ impl BuildSettings {
 
     /// Returns the settings of one of [`Self::fields`].
     #[must_use]
-    pub fn only(&self, field: &str) -> Self {
+    pub(crate) fn only(&self, field: &str) -> Self {
         self.filtered(|setting| setting.field == field)
     }
 

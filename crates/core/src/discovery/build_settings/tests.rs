@@ -1,8 +1,9 @@
 //! Tests the kustomization that each controller's settings give.
 
+use leeward_kustomize::files::Memory;
+
 use super::*;
 use crate::discovery::{argo, flux};
-use leeward_kustomize::files::Memory;
 
 fn path(text: &str) -> RepoPath {
     RepoPath::parse(text).unwrap()

@@ -5,6 +5,7 @@
 //! can patch any part. The objects of the other parts get a marker field, by which the caller
 //! removes them after the build.
 
+use leeward_kustomize::files::{Entry, Files};
 use serde_json::{Map, Value, json};
 
 use super::edit::Edit;
@@ -14,7 +15,6 @@ use crate::discovery::kustomization::{DEFAULT_FILE_NAME, Kustomization, find_in_
 use crate::discovery::manifest_file::extension;
 use crate::discovery::source_ignore::is_ignored_by_default;
 use crate::discovery::{Root, read_build_input};
-use leeward_kustomize::files::{Entry, Files};
 use crate::model::path::RepoPath;
 
 /// The folder, which exists only in memory, that lists and marks the other parts.

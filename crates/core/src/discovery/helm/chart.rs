@@ -3,6 +3,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use leeward_kustomize::files::Entry;
+
 use super::inputs::CandidateFiles;
 use super::layer::ValuesLayer;
 use super::local_chart::{LocalChart, NAME_TEMPLATE, PxcDependency};
@@ -10,7 +12,6 @@ use super::release::Release;
 use crate::discovery::classify::helm_markers::PXC_CHART;
 use crate::discovery::rendering::read_text;
 use crate::discovery::scan::{TreeScan, has_yaml_or_json_name};
-use leeward_kustomize::files::Entry;
 use crate::model::json_fields::{items, text_field};
 use crate::model::path::RepoPath;
 

@@ -5,6 +5,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use leeward_kustomize::Cache;
+
 use super::argo;
 use super::flux::{HelmReleaseReader, ReleaseBuild};
 use super::inputs::{CandidateFiles, HelmInputs};
@@ -18,7 +20,6 @@ use crate::discovery::rendering::{
 };
 use crate::discovery::scan::TreeScan;
 use crate::discovery::{kustomization, list_local_inputs};
-use leeward_kustomize::Cache;
 use crate::model::json_fields::items;
 use crate::model::object::Object;
 use crate::model::path::RepoPath;

@@ -4,6 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use leeward_kustomize::encoding;
+use leeward_kustomize::files::Entry;
 use serde_json::Value;
 
 use super::inputs::CandidateFiles;
@@ -15,8 +17,6 @@ use crate::discovery::rendering::parse_objects;
 use crate::discovery::scan::TreeScan;
 use crate::discovery::unmanaged::qualified_name;
 use crate::failure::refused;
-use leeward_kustomize::encoding;
-use leeward_kustomize::files::Entry;
 use crate::model::finding::{Finding, ids};
 use crate::model::flux::{FluxObject, SOURCE_GROUP};
 use crate::model::helm::Installer;

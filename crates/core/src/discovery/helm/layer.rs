@@ -1,12 +1,12 @@
 //! Reads one source of Helm values, or records why it was not read.
 
+use leeward_kustomize::files::Entry;
 use serde_json::Value;
 
 use super::installation::Slot;
 use crate::discovery::read_error::{UnreadableFile, decode, is_template};
 use crate::discovery::scan::{TreeScan, has_yaml_or_json_name};
 use crate::failure::{Failure, refused};
-use leeward_kustomize::files::Entry;
 use crate::model::helm::values::merge_layers;
 use crate::model::path::RepoPath;
 use crate::model::yaml;

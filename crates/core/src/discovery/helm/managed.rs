@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use leeward_kustomize::encoding;
 use serde_json::Value;
 
 use super::caveats::{describe_assumptions, describe_missing_values, describe_renaming};
@@ -20,7 +21,6 @@ use crate::discovery::classify::helm_markers::PXC_CHART;
 use crate::discovery::plain::applies_plain_file;
 use crate::discovery::read_error::{UnreadableFile, decode, is_template};
 use crate::failure::Failure;
-use leeward_kustomize::encoding;
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::finding::{Finding, ids};
 use crate::model::helm::values::merge_layers;

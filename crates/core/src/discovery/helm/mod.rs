@@ -20,14 +20,6 @@ mod tools;
 
 use std::collections::BTreeSet;
 
-use super::classify::helm_markers::{
-    PXC_CHART, installs_chart, may_be_values, mentions_backup_settings,
-};
-use super::rendering::{parse_objects, read_text};
-use super::unmanaged::{ClusterOrigin, UnmanagedCluster};
-use crate::model::object::Object;
-use crate::model::path::RepoPath;
-
 pub(super) use assumed_names::find_files_with_assumed_names;
 use chart::LocalCharts;
 pub(super) use chart::chart_of_template;
@@ -37,6 +29,14 @@ use layer::ValuesLayer;
 pub(super) use managed::{HelmErrors, ManagedRelease};
 use release::{Release, ReleaseKey};
 use sharing::LayerReaders;
+
+use super::classify::helm_markers::{
+    PXC_CHART, installs_chart, may_be_values, mentions_backup_settings,
+};
+use super::rendering::{parse_objects, read_text};
+use super::unmanaged::{ClusterOrigin, UnmanagedCluster};
+use crate::model::object::Object;
+use crate::model::path::RepoPath;
 
 /// The releases of a tree that may create a cluster.
 struct HelmFiles {

@@ -3,12 +3,13 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use leeward_kustomize::Limits;
+use leeward_kustomize::files::{Entry, Files};
+
 use super::{RemoteAddress, VENDOR_HINT, list_remote_addresses};
 use crate::discovery::build_inputs::list_local_inputs;
 use crate::discovery::resolve::read_build_input;
 use crate::failure::{Failure, refused};
-use leeward_kustomize::Limits;
-use leeward_kustomize::files::{Entry, Files};
 use crate::model::path::RepoPath;
 use crate::model::url::without_user;
 

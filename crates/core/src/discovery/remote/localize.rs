@@ -7,6 +7,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use leeward_kustomize::files::{Entry, Files, Patched, ReadError};
+
 use super::files::check_size;
 use super::{
     MAX_REMOTES, RemoteReferences, RemoteSource, VENDOR_HINT, find_references,
@@ -14,7 +16,6 @@ use super::{
 };
 use crate::discovery::build_inputs::list_local_inputs;
 use crate::failure::{Failure, refused};
-use leeward_kustomize::files::{Entry, Files, Patched, ReadError};
 use crate::model::path::RepoPath;
 
 /// The number of remote bases that may include each other in turn.

@@ -14,14 +14,13 @@ mod tests;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use crate::failure::{Failure, refused};
-use crate::model::remote_address::{RemoteAddress, VENDOR_HINT};
-
 pub use files::RemoteFiles;
 pub use localize::{LocalizedFiles, localize};
 pub use references::list_remote_addresses;
-
 pub(super) use references::{RemoteReferences, find_references};
+
+use crate::failure::{Failure, refused};
+use crate::model::remote_address::{RemoteAddress, VENDOR_HINT};
 
 /// The number of remotes that one kustomization may use, directly or through others.
 const MAX_REMOTES: usize = 100;

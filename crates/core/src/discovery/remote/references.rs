@@ -2,14 +2,14 @@
 
 use std::collections::BTreeSet;
 
+use leeward_kustomize::encoding;
+use leeward_kustomize::files::Files;
 use serde_json::{Map, Value};
 
 use super::RemoteAddress;
 use crate::discovery::build_inputs::{FOLDER_FIELDS, expects_file};
 use crate::discovery::kustomization::KUSTOMIZATION_FILE_NAMES;
 use crate::discovery::resolve::{PathKind, read_build_input, resolve};
-use leeward_kustomize::encoding;
-use leeward_kustomize::files::Files;
 use crate::model::path::RepoPath;
 use crate::model::yaml;
 

@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use leeward_kustomize::{Cache, Entry, Memory, Options, build};
+
 use super::{RemoteAddress, RemoteFiles, RemoteSource, localize};
 use crate::discovery::{IndexedTree, Inventory};
 use crate::failure::{Failure, external};
-use leeward_kustomize::{Cache, Entry, Memory, Options, build};
 use crate::model::path::RepoPath;
 
 const CLUSTER: &str = "{apiVersion: pxc.percona.com/v1, kind: PerconaXtraDBCluster, \

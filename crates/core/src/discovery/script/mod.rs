@@ -7,11 +7,11 @@ mod shell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
+use leeward_kustomize::files::Entry;
 use regex::Regex;
 use serde_json::Value;
 
 use super::documents;
-use leeward_kustomize::files::Entry;
 use crate::model::json_fields::{items, strings};
 use crate::model::path::RepoPath;
 use arguments::{Arguments, program_name};

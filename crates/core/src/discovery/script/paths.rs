@@ -3,8 +3,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::discovery::classify::Tool;
 use leeward_kustomize::files::Entry;
+
+use crate::discovery::classify::Tool;
 use crate::model::path::RepoPath;
 
 /// Parts of the expansions that usually stand for the script's folder or one above it.

@@ -4,14 +4,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use leeward_kustomize::encoding::lossy_text;
+use leeward_kustomize::files::{Entry, Files};
 use serde_json::{Value, json};
 
 use super::tree::SecretTree;
 use crate::discovery::kustomization::{self, Kustomization};
 use crate::discovery::{Owner, Root, documents, list_local_inputs, scan};
 use crate::failure::Failure;
-use leeward_kustomize::encoding::lossy_text;
-use leeward_kustomize::files::{Entry, Files};
 use crate::model::argo::argo_sources;
 use crate::model::cluster::ClusterId;
 use crate::model::flux::PATCH_FIELDS;
@@ -412,10 +412,10 @@ fn collect_names(value: &Value) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
-
     use leeward_kustomize::Memory;
     use leeward_kustomize::files::ReadError;
+
+    use super::*;
 
     /// A tree whose files are listed, but cannot be read.
     struct Unreadable(Memory);

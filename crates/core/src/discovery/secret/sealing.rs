@@ -27,21 +27,21 @@ const GENERIC_WORDS: [&str; 11] = [
 
 /// The Sealed Secrets installation of a site, as far as Git shows it.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Sealing {
-    pub certificate: Option<RepoPath>,
-    pub controller: Option<SealingController>,
+pub(crate) struct Sealing {
+    pub(crate) certificate: Option<RepoPath>,
+    pub(crate) controller: Option<SealingController>,
 }
 
 /// The Service from which `kubeseal` fetches the certificate.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct SealingController {
-    pub namespace: String,
-    pub name: String,
+pub(crate) struct SealingController {
+    pub(crate) namespace: String,
+    pub(crate) name: String,
 }
 
 impl SecretSources {
     /// Finds the Sealed Secrets installation of a cluster's site.
-    pub fn find_sealing(&self, cluster: &ClusterId) -> Sealing {
+    pub(crate) fn find_sealing(&self, cluster: &ClusterId) -> Sealing {
         // Find the deepest folder that belongs to this site alone. A folder sorts after its
         // parents, so search in reverse.
         let nearest = self

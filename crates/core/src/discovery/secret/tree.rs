@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use crate::discovery::Root;
 use leeward_kustomize::files::{Entry, Files};
+
+use crate::discovery::Root;
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::object::Object;
 

@@ -1,8 +1,9 @@
 //! Tests for tracing a built Secret back to the file that holds its S3 credentials.
 
+use leeward_kustomize::{Cache, Options};
+
 use super::*;
 use crate::discovery::rendering::parse_objects;
-use leeward_kustomize::{Cache, Options};
 use crate::model::cluster::ClusterId;
 
 const CREDENTIALS: &str = "AWS_ACCESS_KEY_ID=id\nAWS_SECRET_ACCESS_KEY=sesame\n";

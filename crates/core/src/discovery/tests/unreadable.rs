@@ -144,7 +144,7 @@ fn base_of_a_broken_overlay_does_not_become_a_root() {
             // The overlay still counts as deployed. Otherwise a preview would show it as deleted.
             let paths = tree.paths();
             let indexed = IndexedTree::read(&tree, &paths, &[]).unwrap();
-            let deployed = indexed.deployed_roots().unwrap();
+            let deployed = indexed.deployers().unwrap().roots;
             assert_eq!(
                 deployed
                     .iter()
@@ -251,4 +251,3 @@ fn byte_order_marks_and_utf_16_do_not_change_the_result() {
         }
     }
 }
-

@@ -22,7 +22,8 @@ use crate::discovery::{SecretForm, SecretLookup, SecretSource};
 use crate::model::path::RepoPath;
 pub use encryption::{Encryption, SopsValue};
 use quoting::require_literal_name;
-pub use request::{DeliveryRequest, KEY_FIELDS, KubeContext};
+pub use request::KEY_FIELDS;
+pub(crate) use request::{DeliveryRequest, KubeContext};
 use steps::DeliverySteps;
 
 /// The most files that a note lists as possible sources of a Secret.
@@ -52,7 +53,7 @@ pub enum SecretManagement {
     Unknown,
 }
 
-impl_as_str! { SecretManagement:
+impl_as_str! { pub SecretManagement:
     Cluster "not in Git", Sops "SOPS", SealedSecrets "Sealed Secrets", ExternalSecrets "External Secrets",
     PlainText "plain text in Git", Other "another operator", Generator "secretGenerator", Unknown "source unknown"
 }
@@ -119,7 +120,7 @@ impl Delivery {
 
 impl DeliveryRequest<'_> {
     /// Returns how the Secret gets the key.
-    pub fn plan_delivery(&self, lookup: &SecretLookup) -> Delivery {
+    pub(crate) fn plan_delivery(&self, lookup: &SecretLookup) -> Delivery {
         match lookup {
             SecretLookup::Found(source) => self.update_source(source),
             SecretLookup::Absent => self.create_file().unwrap_or_else(|| {
@@ -270,7 +271,7 @@ impl DeliveryRequest<'_> {
 
 /// Identifies where a source stores the secret key. Secrets with the same identifier always get the
 /// same key.
-pub fn source_id(source: &SecretSource) -> String {
+pub(crate) fn source_id(source: &SecretSource) -> String {
     match &source.form {
         SecretForm::External(store) => {
             external::store_entry_id(&source.object, store.as_ref().ok())

@@ -15,7 +15,7 @@ pub(super) const UNKNOWN_CONTEXT: &str =
 
 /// The kubeconfig context that reaches a cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum KubeContext<'a> {
+pub(crate) enum KubeContext<'a> {
     Named(&'a str),
     /// No context is named, but there seems to be only one site, so the current context will do.
     Current,
@@ -24,23 +24,23 @@ pub enum KubeContext<'a> {
 }
 
 /// A Secret that needs the new key.
-pub struct DeliveryRequest<'a> {
-    pub root: &'a RepoPath,
-    pub namespace: Option<&'a str>,
-    pub secret: &'a str,
+pub(crate) struct DeliveryRequest<'a> {
+    pub(crate) root: &'a RepoPath,
+    pub(crate) namespace: Option<&'a str>,
+    pub(crate) secret: &'a str,
     /// The key file. It has exactly one line `NAME=VALUE` for each field, and no value needs
     /// escaping.
-    pub key_file: &'a str,
+    pub(crate) key_file: &'a str,
     /// Whether the key has a session token.
-    pub has_token: bool,
-    pub context: KubeContext<'a>,
-    pub kubeconfig: Option<&'a str>,
+    pub(crate) has_token: bool,
+    pub(crate) context: KubeContext<'a>,
+    pub(crate) kubeconfig: Option<&'a str>,
     /// The Sealed Secrets certificate and controller that Git shows for the site.
-    pub sealing: &'a Sealing,
+    pub(crate) sealing: &'a Sealing,
     /// The source of another Secret of the cluster: a new Secret is encrypted in the same way.
-    pub model_source: Option<&'a SecretSource>,
+    pub(crate) model_source: Option<&'a SecretSource>,
     /// Returns whether the repository has a file.
-    pub file_exists: &'a dyn Fn(&RepoPath) -> bool,
+    pub(crate) file_exists: &'a dyn Fn(&RepoPath) -> bool,
 }
 
 impl DeliveryRequest<'_> {

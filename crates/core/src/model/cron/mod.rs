@@ -41,7 +41,7 @@ const MIN_FIVE_DIGIT_CHECKSUM: u32 = 32_u32.pow(4);
 
 /// The reason why the operator cannot run an expression.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum CronHazard {
+pub(crate) enum CronHazard {
     /// `@every` makes the operator panic (docs/internals/operator.md 12.32).
     Every,
     /// The expression's checksum has fewer digits than the operator takes for backup names
@@ -53,7 +53,7 @@ pub enum CronHazard {
 
 /// A parsed cron expression.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Cron {
+pub(crate) struct Cron {
     minute: CronField,
     hour: CronField,
     day: CronField,
@@ -67,7 +67,7 @@ pub struct Cron {
 impl Cron {
     /// Parses an expression, or returns `None` if it is invalid or has an unknown time zone. The
     /// default zone is UTC, as in an operator's container without `TZ`.
-    pub fn parse(expression: &str) -> Option<Self> {
+    pub(crate) fn parse(expression: &str) -> Option<Self> {
         Self::try_parse(expression).ok()
     }
 
@@ -103,7 +103,7 @@ impl Cron {
     }
 
     /// Returns the time zone in the expression's prefix, if it has one.
-    pub fn zone(&self) -> Option<&str> {
+    pub(crate) fn zone(&self) -> Option<&str> {
         self.zone.as_deref()
     }
 
@@ -129,7 +129,7 @@ impl Cron {
 
     /// Returns the due times after `after` in order, to the minute. The exact second is unknown,
     /// because it depends on when the operator registered the schedule.
-    pub fn runs_after(&self, after: Timestamp) -> impl Iterator<Item = Timestamp> {
+    pub(crate) fn runs_after(&self, after: Timestamp) -> impl Iterator<Item = Timestamp> {
         // Some expressions never match, such as 31 February, so the search has to give up.
         let mut days_without_run = 0;
         let days = after
@@ -204,7 +204,7 @@ fn find_time_zone(name: &str) -> Option<TimeZone> {
 
 /// Returns whether two expressions can be due in the same minute. To be safe, returns true if one
 /// is invalid or their time zones differ.
-pub fn can_coincide(first: &str, second: &str) -> bool {
+pub(crate) fn can_coincide(first: &str, second: &str) -> bool {
     match (Cron::parse(first), Cron::parse(second)) {
         (Some(first), Some(second)) if first.zone == second.zone => {
             let mut days = date(2000, 1, 1).series(1.day()).take(CALENDAR_CYCLE_DAYS);
@@ -218,7 +218,7 @@ pub fn can_coincide(first: &str, second: &str) -> bool {
 
 /// Returns why the operator cannot run an expression. An expression with an unresolved Flux
 /// variable is not checked.
-pub fn find_hazard(expression: &str) -> Option<CronHazard> {
+pub(crate) fn find_hazard(expression: &str) -> Option<CronHazard> {
     if has_variable_or_placeholder(expression) {
         return None;
     }

@@ -18,7 +18,7 @@ pub enum Level {
     Note,
 }
 
-impl_as_str!(Level: Refuse "refuse", Warn "warn", Note "note");
+impl_as_str!(pub Level: Refuse "refuse", Warn "warn", Note "note");
 
 /// A problem or remark to report to the user.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]

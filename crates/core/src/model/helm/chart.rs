@@ -9,7 +9,7 @@ use crate::failure::{Failure, refused};
 use crate::model::object::{PXC_GROUP, PXC_KIND};
 use crate::model::version::Version;
 
-pub const CHART_NAME: &str = "pxc-db";
+pub(crate) const CHART_NAME: &str = "pxc-db";
 
 /// The chart cuts the name of the cluster to this length.
 const MAX_NAME_LENGTH: usize = 21;
@@ -118,7 +118,7 @@ impl Chart<'_> {
     }
 
     /// Returns the name of the cluster object.
-    pub fn cluster_name(&self, values: &Value) -> String {
+    pub(crate) fn cluster_name(&self, values: &Value) -> String {
         let text = |key: &str| values[key].as_str().filter(|text| !text.is_empty());
         let chart_name = text("nameOverride").or(self.alias).unwrap_or(CHART_NAME);
 
@@ -132,7 +132,7 @@ impl Chart<'_> {
     }
 
     /// Returns the value `backup` with the chart's defaults filled in.
-    pub fn backup_values(&self, values: &Value) -> Value {
+    pub(crate) fn backup_values(&self, values: &Value) -> Value {
         let mut merged = json!({});
         if let Some(backup) = values.get("backup") {
             merged["backup"] = backup.clone();

@@ -25,13 +25,13 @@ pub struct OtherLayers {
 
 impl OtherLayers {
     /// Returns the chart's values from all layers, with `written` in its place.
-    pub fn merge_with(&self, written: &Value) -> Value {
+    pub(crate) fn merge_with(&self, written: &Value) -> Value {
         let layers = [&self.lower, written].into_iter().chain(&self.higher);
         merge_release(&self.umbrella, layers)
     }
 
     /// Returns the chart's values from the lower layers.
-    pub fn inherited(&self) -> Value {
+    pub(crate) fn inherited(&self) -> Value {
         merge_layers([&self.umbrella, &self.lower])
     }
 

@@ -55,7 +55,7 @@ impl FileDocument {
 
 impl ValuesLocation {
     /// Returns the JSON pointer to the value `backup` in the result of [`Self::expand`].
-    pub fn backup_pointer(&self) -> String {
+    pub(crate) fn backup_pointer(&self) -> String {
         format!("{}{}/backup", self.pointer, self.key)
     }
 
@@ -75,7 +75,7 @@ impl ValuesLocation {
     }
 
     /// Returns the chart's values in `document`, or null if it has none.
-    pub fn read(&self, document: &Value) -> Result<Value, Failure> {
+    pub(crate) fn read(&self, document: &Value) -> Result<Value, Failure> {
         let pointer = format!("{}{}", self.pointer, self.key);
         let mut expanded = self.expand(document)?;
 

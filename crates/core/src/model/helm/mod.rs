@@ -9,9 +9,10 @@ mod location;
 mod release;
 mod unread;
 pub mod values;
-pub mod version;
+pub(crate) mod version;
 
-pub use layers::OtherLayers;
-pub use location::{FileDocument, ValuesLocation};
+pub(crate) use layers::OtherLayers;
+pub use location::FileDocument;
+pub(crate) use location::ValuesLocation;
 pub use release::{Installer, Release};
 pub(crate) use unread::UnreadValues;

@@ -52,11 +52,11 @@ pub struct Release {
 
 impl Release {
     /// Returns whether the chart's defaults are certain, which needs its version and all values.
-    pub fn has_known_defaults(&self) -> bool {
+    pub(crate) fn has_known_defaults(&self) -> bool {
         self.chart_version.has_known_minor() && self.unread.is_empty()
     }
 
-    pub fn chart(&self) -> Chart<'_> {
+    pub(crate) fn chart(&self) -> Chart<'_> {
         Chart {
             release: &self.name,
             alias: self.alias.as_deref(),

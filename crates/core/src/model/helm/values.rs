@@ -6,7 +6,7 @@ use crate::model::json_merge::merge_values;
 
 /// Merges layers of values, lowest precedence first. Mappings merge key by key. Any other value,
 /// including a list and null, replaces the one below it.
-pub fn merge_layers<'a>(layers: impl IntoIterator<Item = &'a Value>) -> Value {
+pub(crate) fn merge_layers<'a>(layers: impl IntoIterator<Item = &'a Value>) -> Value {
     let mut merged = json!({});
     for layer in layers.into_iter().filter(|layer| layer.is_object()) {
         merge_values(&mut merged, layer);
@@ -71,7 +71,7 @@ fn parse_parameter(text: &str) -> Value {
 }
 
 /// Returns whether `{{ if VALUE }}` takes its branch in a template. The string `"false"` does.
-pub fn is_truthy(value: &Value) -> bool {
+pub(crate) fn is_truthy(value: &Value) -> bool {
     match value {
         Value::Null => false,
         Value::Bool(flag) => *flag,

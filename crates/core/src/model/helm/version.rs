@@ -35,15 +35,15 @@ pub(super) const fn chart(minor: u32, patch: u32) -> Version {
 /// The version of the chart that a release installs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ChartVersion {
-    pub version: Version,
+    pub(crate) version: Version,
     /// False if Git has a range or no version, so that the installed one may differ.
-    pub is_exact: bool,
+    pub(crate) is_exact: bool,
 }
 
 impl ChartVersion {
     /// Resolves a version or a range. Flux, Argo CD and Helm install the newest version in a range,
     /// so this returns the newest one that leeward knows. Returns `None` if it knows none.
-    pub fn resolve(constraint: Option<&str>) -> Option<Self> {
+    pub(crate) fn resolve(constraint: Option<&str>) -> Option<Self> {
         let constraint = constraint.map(str::trim).filter(|text| !text.is_empty());
         let constraint = constraint.unwrap_or("*");
 

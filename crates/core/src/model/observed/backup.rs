@@ -23,9 +23,9 @@ const BACKUP_TYPE_LABEL: &str = "percona.com/backup-type";
 const CHECKSUM_PREFIX_LENGTH: usize = 6;
 const MAX_JOB_NAME_LENGTH: usize = 63;
 /// The label with the incident id on leeward's test backups.
-pub const INCIDENT_LABEL: &str = "leeward/incident";
+pub(crate) const INCIDENT_LABEL: &str = "leeward/incident";
 /// The label with the digest of the tested change on leeward's test backups.
-pub const CHANGE_LABEL: &str = "leeward/change";
+pub(crate) const CHANGE_LABEL: &str = "leeward/change";
 /// The value of [`INCIDENT_LABEL`] on a test backup that belongs to no incident. It checks whether
 /// the cluster can still write to a storage whose probe has failed.
 pub(crate) const PROBE_PURPOSE: &str = "probe";
@@ -35,9 +35,9 @@ pub(crate) const PROBE_PURPOSE: &str = "probe";
 pub const STORAGE_FAILED_ANNOTATION: &str = "leeward/storage-failed-at";
 /// The annotation with the times of the passed probes that count towards a failback, separated by
 /// commas.
-pub const STORAGE_PASSED_ANNOTATION: &str = "leeward/storage-passed-at";
+pub(crate) const STORAGE_PASSED_ANNOTATION: &str = "leeward/storage-passed-at";
 /// The annotation with the time since which the Backup's cluster has not been protected.
-pub const UNPROTECTED_ANNOTATION: &str = "leeward/unprotected-since";
+pub(crate) const UNPROTECTED_ANNOTATION: &str = "leeward/unprotected-since";
 
 #[derive(Debug, Clone, PartialEq)]
 pub struct BackupObject {
@@ -192,7 +192,7 @@ impl BackupObject {
 
     /// Returns the position of the finalizer that makes the operator delete the data with the
     /// object. Without `rules`, the finalizer of any operator version counts.
-    pub fn data_finalizer(&self, rules: Option<&VersionRules>) -> Option<usize> {
+    pub(crate) fn data_finalizer(&self, rules: Option<&VersionRules>) -> Option<usize> {
         let honours_legacy =
             rules.is_none_or(|rules| rules.has_quirk(Quirk::HonoursLegacyFinalizer));
         let deletes_data = |name: &String| {

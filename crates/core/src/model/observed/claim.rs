@@ -6,15 +6,15 @@ use super::{Meta, string_or_empty};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ClaimState {
-    pub meta: Meta,
+    pub(crate) meta: Meta,
     /// `status.phase`: `Pending`, `Bound`, `Lost`.
-    pub phase: String,
+    pub(crate) phase: String,
     /// `spec.storageClassName`, or empty for the default class.
-    pub storage_class: String,
+    pub(crate) storage_class: String,
 }
 
 impl ClaimState {
-    pub fn from_value(object: &Value) -> Self {
+    pub(crate) fn from_value(object: &Value) -> Self {
         Self {
             meta: Meta::from_object(object),
             phase: string_or_empty(&object["status"]["phase"]),

@@ -65,7 +65,7 @@ impl ClusterState {
         self.state == "error"
     }
 
-    pub fn is_ready(&self) -> bool {
+    pub(crate) fn is_ready(&self) -> bool {
         self.state == "ready"
     }
 

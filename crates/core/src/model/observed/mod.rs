@@ -11,23 +11,21 @@ mod restore;
 mod state_history;
 mod workload;
 
-pub(crate) use backup::PROBE_PURPOSE;
-pub use backup::TestedChange;
-pub(crate) use backup::backup_job_name;
-pub use backup::{
-    BackupObject, BackupState, CHANGE_LABEL, INCIDENT_LABEL, STORAGE_FAILED_ANNOTATION,
-    STORAGE_PASSED_ANNOTATION, UNPROTECTED_ANNOTATION,
-};
-pub use claim::ClaimState;
-pub use cluster::ClusterState;
-pub use namespace_backups::{NamespaceBackups, UnprotectedRecords};
-pub use restore::RestoreObject;
-pub use workload::{ContainerState, JobState, LeaseState, ObservedEvent, PodState};
-
 use jiff::Timestamp;
 use serde_json::Value;
 
 use super::json_fields::string_list;
+pub use backup::{BackupObject, BackupState, STORAGE_FAILED_ANNOTATION, TestedChange};
+pub(crate) use backup::{
+    CHANGE_LABEL, INCIDENT_LABEL, PROBE_PURPOSE, STORAGE_PASSED_ANNOTATION, UNPROTECTED_ANNOTATION,
+    backup_job_name,
+};
+pub(crate) use claim::ClaimState;
+pub use cluster::ClusterState;
+pub use namespace_backups::{NamespaceBackups, UnprotectedRecords};
+pub use restore::RestoreObject;
+pub(crate) use workload::ObservedEvent;
+pub use workload::{ContainerState, JobState, LeaseState, PodState};
 
 /// The `metadata` of an object.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]

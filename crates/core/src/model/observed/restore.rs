@@ -46,7 +46,7 @@ impl RestoreObject {
 
     /// Returns the Restores whose backups, binlogs and keys are still needed. These are
     /// the unfinished ones, and the failed ones until a later Restore of their cluster has succeeded.
-    pub fn list_pending(restores: &[Self]) -> impl Iterator<Item = &Self> {
+    pub(crate) fn list_pending(restores: &[Self]) -> impl Iterator<Item = &Self> {
         let is_superseded = |failed: &Self| {
             restores.iter().any(|other| {
                 other.cluster == failed.cluster
@@ -62,7 +62,7 @@ impl RestoreObject {
 
     /// Returns the newest Restore that has failed after it had stopped `cluster`, whose data may then be
     /// erased or incomplete. It counts until a later backup or restore succeeds.
-    pub fn find_interrupted<'a>(
+    pub(crate) fn find_interrupted<'a>(
         restores: &'a [Self],
         cluster: &ClusterState,
         backups: &[BackupObject],
@@ -94,7 +94,7 @@ impl RestoreObject {
     }
 
     /// Describes the result of [`Self::find_interrupted`].
-    pub fn describe_interruption(&self) -> String {
+    pub(crate) fn describe_interruption(&self) -> String {
         format!(
             "Restore `{}` failed after it had stopped the cluster, so the data may be incomplete",
             self.meta.name
@@ -111,7 +111,7 @@ impl RestoreObject {
     }
 
     /// Returns when it succeeded, or when it was created if its status has no time.
-    pub fn succeeded_at(&self) -> Option<Timestamp> {
+    pub(crate) fn succeeded_at(&self) -> Option<Timestamp> {
         let ended_at = self.completed_at.or(self.meta.created_at);
         ended_at.filter(|_| self.state == "Succeeded")
     }

@@ -64,13 +64,13 @@ pub struct ContainerState {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ObservedEvent {
     /// The kind of the involved object.
-    pub kind: String,
+    pub(crate) kind: String,
     /// The name of the involved object.
-    pub name: String,
-    pub reason: String,
-    pub message: String,
-    pub count: u32,
-    pub last_seen: Option<Timestamp>,
+    pub(crate) name: String,
+    pub(crate) reason: String,
+    pub(crate) message: String,
+    pub(crate) count: u32,
+    pub(crate) last_seen: Option<Timestamp>,
 }
 
 /// The Lease that stops backups from running in parallel (docs/internals/operator.md 12.7).
@@ -84,7 +84,7 @@ pub struct LeaseState {
 impl JobState {
     /// Returns a command that stops a Job by shortening its deadline. Deleting the Job or its
     /// Backup is unsafe (docs/internals/operator.md 12.9).
-    pub fn stop_command(job: &str, namespace: &str) -> Option<SuggestedCommand> {
+    pub(crate) fn stop_command(job: &str, namespace: &str) -> Option<SuggestedCommand> {
         let patch = kubectl_command("patch", "job", job, Some(namespace))?;
         Some(
             patch
@@ -180,7 +180,7 @@ impl ContainerState {
 
 impl ObservedEvent {
     /// Reads an event of `v1` or `events.k8s.io/v1`. The two APIs name most fields differently.
-    pub fn from_value(object: &Value) -> Self {
+    pub(crate) fn from_value(object: &Value) -> Self {
         let involved_object = if object["regarding"].is_object() {
             &object["regarding"]
         } else {
@@ -227,13 +227,13 @@ impl LeaseState {
         }
     }
 
-    pub fn is_held_by(&self, backup: &BackupObject) -> bool {
+    pub(crate) fn is_held_by(&self, backup: &BackupObject) -> bool {
         self.holder == format!("{}-{}", backup.meta.name, backup.meta.uid)
     }
 
     /// Returns a command that deletes the lease. Deleting its Backup instead could delete the
     /// backup's data.
-    pub fn release_command(&self, namespace: &str) -> Option<SuggestedCommand> {
+    pub(crate) fn release_command(&self, namespace: &str) -> Option<SuggestedCommand> {
         kubectl_command("delete", "lease", &self.meta.name, Some(namespace))
     }
 }

@@ -3,9 +3,8 @@
 //! Flux writes the whole object, with quotes only where a string needs them. The value of a variable
 //! has no line break, so its effect stays within the string's own entry.
 
-use serde_json::{Map, Value, json};
-
 use leeward_kustomize::{read_manifest, write_manifest};
+use serde_json::{Map, Value, json};
 
 /// The key of the document that holds the string.
 const FIELD: &str = "field";

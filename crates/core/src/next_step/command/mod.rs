@@ -6,6 +6,9 @@ mod full_backup;
 
 use std::path::Path;
 
+use flag_groups::FlagGroups;
+pub use full_backup::full_backup_command;
+
 use super::{BackupChoice, BackupProof, Keys, Proposal, Step, Verification};
 use crate::model::incident::Stage;
 use crate::plan::{repair_command, revoke_command};
@@ -14,8 +17,6 @@ use crate::suggestion::Subcommand::{
     self, Backups, Build, Diagnose, Plan, Preview, Propose, Status, Verify,
 };
 use crate::suggestion::{Arguments, Flag, SuggestedCommand, placeholder};
-pub use full_backup::full_backup_command;
-use flag_groups::FlagGroups;
 
 /// The flags of the current run that a suggested command has to repeat.
 #[derive(Debug, Clone)]

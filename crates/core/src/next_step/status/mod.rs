@@ -2,11 +2,12 @@
 
 mod summary;
 
+pub use summary::{StatusRow, list_commands};
+
 use super::{BackupChoice, BackupProof, Keys, Proposal, Step, Verification};
 use crate::lifecycle::{self, BackupEvidence, IncidentState, NextStep, Rollout};
 use crate::model::finding::{Finding, ids};
 use crate::model::incident::{Action, Incident, Stage};
-pub use summary::{StatusRow, list_commands};
 
 /// Evidence of an incident's progress, from the Backups of the live cluster.
 #[derive(Default)]

@@ -8,7 +8,7 @@ mod verify;
 
 use std::path::Path;
 
-use super::{Invocation};
+use super::Invocation;
 use crate::model::incident::{Action, Incident, Stage};
 
 const INCIDENT: &str = r#"

@@ -6,11 +6,12 @@ mod steps;
 
 use std::path::Path;
 
+pub use cluster::ClusterResult;
+use cluster::{NextStage, Rerun};
+
 use super::{BackupChoice, Invocation, Keys};
 use crate::fleet::Fleet;
 use crate::model::incident::{Action, Incident, Stage};
-pub use cluster::ClusterResult;
-use cluster::{NextStage, Rerun};
 
 /// The choices of the user for a run of `verify`, and its results.
 pub struct VerifyRun<'a> {

@@ -88,8 +88,8 @@ pub struct ClusterHistory {
 /// A `PerconaXtraDBClusterRestore` that has replaced the data of a cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FinishedRestore {
-    pub name: String,
-    pub finished_at: Timestamp,
+    pub(crate) name: String,
+    pub(crate) finished_at: Timestamp,
 }
 
 impl FinishedRestore {

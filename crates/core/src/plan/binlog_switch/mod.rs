@@ -10,10 +10,9 @@ mod cache;
 mod evidence;
 mod expiry;
 
+use cache::Freshness;
 pub use cache::{BinlogCache, cache_key};
 pub use evidence::{BinlogEvidence, CacheFile, ClusterHistory, FinishedRestore, LocationState};
-
-use cache::Freshness;
 
 use super::failback_proof::{must_pause_pitr, proof_command};
 use super::guard::find_different_setting;

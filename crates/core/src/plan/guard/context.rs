@@ -6,9 +6,9 @@ use crate::plan::request::{PlanSubject, StageRequest};
 
 /// The input and the result of planning one cluster.
 pub(in crate::plan) struct GuardContext<'a> {
-    pub request: &'a StageRequest,
-    pub subject: &'a PlanSubject,
-    pub desired: &'a DesiredState,
+    pub(crate) request: &'a StageRequest,
+    pub(crate) subject: &'a PlanSubject,
+    pub(crate) desired: &'a DesiredState,
 }
 
 impl GuardContext<'_> {

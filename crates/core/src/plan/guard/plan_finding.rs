@@ -5,6 +5,6 @@ use crate::model::finding::Finding;
 /// A finding from a check across clusters.
 pub(in crate::plan) struct PlanFinding {
     /// The index of the plan that the finding belongs to.
-    pub plan_index: usize,
-    pub finding: Finding,
+    pub(crate) plan_index: usize,
+    pub(crate) finding: Finding,
 }

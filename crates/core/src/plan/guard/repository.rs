@@ -171,10 +171,6 @@ fn transform_finding(owner: &Owner, transform: &Transform) -> Finding {
             format!("{step} changes the backup settings after the build"),
         )
         .hint("move the patch into the repository"),
-        TransformEffect::Names => {
-            Finding::refuse(id, format!("{step} renames objects after the build"))
-                .hint("move the prefix or suffix into the kustomization")
-        }
         // A plugin replaces the build, so Git does not show what it changes.
         TransformEffect::Other if transform.field.rsplit('.').next() == Some("plugin") => {
             Finding::warn(id, unchecked)

@@ -106,7 +106,7 @@ fn failback_command(merged: &Incident) -> Option<SuggestedCommand> {
 }
 
 /// Joins the descriptions of the instances with "and".
-pub fn describe_instances(instances: &[ClusterInstance]) -> String {
+pub(crate) fn describe_instances(instances: &[ClusterInstance]) -> String {
     instances
         .iter()
         .map(|instance| instance.description.as_str())

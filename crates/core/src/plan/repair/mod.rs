@@ -9,11 +9,6 @@ mod collector;
 mod evidence;
 mod scope;
 
-pub use address::{OtherServer, find_other_server, has_same_host};
-pub(super) use collector::{CollectorDecision, collector_settings_differ, decide_for_collector};
-pub use evidence::{AddressEvidence, ClusterReadiness, ReadinessSource, RepairFacts};
-pub use scope::{depends_on_bucket, shares_setting, would_change};
-
 use serde_json::Value;
 
 use super::affected::AffectedSet;
@@ -27,6 +22,11 @@ use crate::model::repair::RepairedSetting;
 use crate::model::setting::Setting;
 use crate::model::version::Quirk;
 use crate::suggestion::{Flag, Hint};
+pub(crate) use address::OtherServer;
+pub use address::{find_other_server, has_same_host};
+pub(super) use collector::{CollectorDecision, collector_settings_differ, decide_for_collector};
+pub use evidence::{AddressEvidence, ClusterReadiness, ReadinessSource, RepairFacts};
+pub use scope::{depends_on_bucket, shares_setting, would_change};
 
 /// Edits the draft for the requested settings. `affected` has the storages on the endpoint, and is
 /// narrowed to those that the settings concern.

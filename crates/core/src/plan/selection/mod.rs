@@ -19,7 +19,8 @@ pub use endpoint_usage::{
 pub use flags::{may_contradict_incident, refuse_contradiction, warn_unused_flags};
 pub use left_behind::{OldStorage, UnselectedCluster, list_unmanaged};
 pub use open_incidents::describe_open_incidents;
-pub use outage::no_storage_error;
-pub use outage::{Outage, list_cluster_ids, resolve_storage_name, unknown_storage_error};
+pub use outage::{
+    Outage, list_cluster_ids, no_storage_error, resolve_storage_name, unknown_storage_error,
+};
 pub use recommendation::{Recommendation, diagnosis_command};
 pub use targets::{RankedTarget, TargetRanking};

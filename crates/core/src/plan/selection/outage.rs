@@ -22,7 +22,7 @@ pub struct Outage {
 
 impl Outage {
     /// Returns the outage of the server that one storage of `cluster` is on.
-    pub fn from_storage(cluster: &Cluster, storage: &str) -> Self {
+    pub(crate) fn from_storage(cluster: &Cluster, storage: &str) -> Self {
         Self {
             storage: storage.to_owned(),
             servers: cluster.storage_server(storage).into_iter().collect(),

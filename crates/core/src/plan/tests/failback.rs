@@ -304,7 +304,11 @@ fn leftover_binlogs_stay_without_a_backup_or_with_an_unread_cluster() {
         };
         let hold = leftover.find_hold();
         let storage = &case.subject.current.backup.storages["minio-b-binlogs"];
-        plan.report_binlogs(storage, hold.as_deref(), &crate::suggestion::Arguments::new());
+        plan.report_binlogs(
+            storage,
+            hold.as_deref(),
+            &crate::suggestion::Arguments::new(),
+        );
 
         let finding = plan.findings.pop().unwrap();
         assert_eq!((finding.id, finding.hint), ("binlogs-left", None));

@@ -89,12 +89,6 @@ fn reports_controller_changes_after_the_build() {
              hint: move the patch into the repository",
         ),
         (
-            TransformEffect::Names,
-            "refuse: `spec.patches[0]` of Flux `Kustomization flux-system/pxc` in \
-             `flux/pxc.yaml` renames objects after the build\n  \
-             hint: move the prefix or suffix into the kustomization",
-        ),
-        (
             TransformEffect::Other,
             "note: `spec.patches[0]` of Flux `Kustomization flux-system/pxc` in \
              `flux/pxc.yaml` changes objects after the build: leeward checked only the build",

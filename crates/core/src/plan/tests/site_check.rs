@@ -5,8 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::json;
 
 use super::fixture::PlanCase;
-use crate::model::finding::Finding;
-use crate::model::finding::Level;
+use crate::model::finding::{Finding, Level};
 use crate::model::incident::Stage;
 use crate::model::live::{ErrorReason, RequestError};
 use crate::model::observed::BackupObject;
@@ -15,7 +14,7 @@ use crate::readiness::ProvenRecovery;
 
 /// Returns the facts of an idle cluster whose Secrets are all in `state`.
 fn facts<'a>(plan: &ClusterPlan, state: &SecretState) -> SiteFacts<'a> {
-    let secrets = plan.required_secrets(Stage::Protect).into_iter();
+    let secrets = plan.required_secrets(Stage::Protect, None).into_iter();
     SiteFacts {
         context: Some("eu"),
         secrets: secrets.map(|secret| (secret, state.clone())).collect(),
@@ -73,7 +72,7 @@ fn a_secret_whose_name_has_a_variable_is_read_under_its_live_name() {
     let plan = with_secret("${TEAM}-keys").plan();
     let live = with_secret("blue-keys").subject.current.backup;
 
-    let secrets = plan.required_secrets_on_site(Stage::Protect, Some(&live));
+    let secrets = plan.required_secrets(Stage::Protect, Some(&live));
     let names: Vec<String> = secrets.into_iter().map(|secret| secret.name).collect();
     assert_eq!(names, ["blue-keys"]);
 

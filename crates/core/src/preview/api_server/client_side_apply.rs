@@ -92,8 +92,9 @@ fn index_by_key<'a>(
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use serde_json::json;
+
+    use super::*;
 
     #[test]
     fn removes_only_fields_that_the_last_apply_sent() {

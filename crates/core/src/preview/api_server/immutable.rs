@@ -85,9 +85,10 @@ fn shrinks(change: &FieldChange) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
     use crate::model::object::Object;
-    use serde_json::json;
 
     const NO_FIELDS: [&str; 0] = [];
 

@@ -238,8 +238,9 @@ fn parse_manager(entry: &Value) -> FieldManager {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use serde_json::json;
+
+    use super::*;
 
     #[test]
     fn reads_members_keys_and_values() {

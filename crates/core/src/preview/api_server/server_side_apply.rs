@@ -200,9 +200,10 @@ fn remove_released(value: &Value, owned: &FieldSet, kept: &FieldSet, node: &Sche
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
     use crate::preview::schema::KindSchema;
-    use serde_json::json;
 
     /// `owned` and `others` are the `fieldsV1` of the controller and of the other managers.
     fn apply_with_owners(live: &Value, sent: &Value, owned: &Value, others: &Value) -> Value {

@@ -224,10 +224,10 @@ mod tests {
 
     use crate::preview::controller::find_controller;
     use crate::preview::fixtures::{
-        application, applied, changed_root, cluster, default_options, live_state, owner,
+        application, applied, changed_root, cluster, default_options, live_state, owner, preview,
         run_preview,
     };
-    use crate::preview::{ApplyMethod, ObjectAction, preview};
+    use crate::preview::{ApplyMethod, ObjectAction};
 
     #[test]
     fn reports_an_ignored_field_without_a_last_applied_annotation() {

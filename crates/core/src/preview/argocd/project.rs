@@ -130,11 +130,11 @@ mod tests {
     use super::*;
     use crate::model::live::ReadResult;
     use crate::model::object::Object;
+    use crate::preview::ApplyMethod;
     use crate::preview::controller::find_controller;
     use crate::preview::fixtures::{
-        application, applied, changed_root, cluster, default_options, live_state,
+        application, applied, changed_root, cluster, default_options, live_state, preview,
     };
-    use crate::preview::{ApplyMethod, preview};
 
     /// Returns the ID and message of each finding, given the project's `spec`. `None` leaves the
     /// project unread.

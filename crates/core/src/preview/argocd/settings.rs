@@ -234,8 +234,9 @@ fn unmodelled_kustomize_settings(
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use serde_json::json;
+
+    use super::*;
 
     #[test]
     fn an_option_of_the_object_wins_over_the_applications() {

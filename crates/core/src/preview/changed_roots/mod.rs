@@ -11,11 +11,14 @@ mod pairing;
 mod select;
 mod unfollowed;
 
-pub use files::list_unread_files;
-pub use files::{is_touched, parse_paths, undeployed_files_note};
+use serde_json::Value;
+
+use crate::discovery::{Owner, Root};
+use crate::model::object::Object;
+use crate::preview::{ReleaseChange, RootChange};
+pub use files::{is_touched, list_unread_files, parse_paths, undeployed_files_note};
 pub use handover::{add_handover_warnings, join_moved_releases};
 pub use namesakes::{SiteMarks, note_owner_of_shared_root};
-pub use other_clusters::remove_roots_of_other_clusters;
 pub use other_clusters::remove_roots_of_other_sites;
 pub use owners::{check_owner_pairs, find_new_root};
 pub use pairing::{OwnerPair, pair_owners};
@@ -24,12 +27,6 @@ pub use unfollowed::{
     check_deleted_owners, check_generated_applications, check_recreated_applications,
     check_unsettled_sets,
 };
-
-use serde_json::Value;
-
-use crate::discovery::{Owner, Root};
-use crate::model::object::Object;
-use crate::preview::{ReleaseChange, RootChange};
 
 /// A root that differs between the base revision (before the change) and the head revision (after
 /// it), with at most one owner.

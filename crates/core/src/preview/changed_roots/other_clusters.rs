@@ -22,21 +22,10 @@ use crate::suggestion::{Flag, Hint, placeholder};
 
 /// Returns a warning for each removed root. `source_name` describes where `live` was read from.
 ///
-/// # Errors
-/// Fails if every root is removed, which means that the user selected the wrong cluster.
-pub fn remove_roots_of_other_clusters(
-    changed: &mut Vec<ChangedRoot>,
-    live: &LiveData,
-    source_name: &str,
-) -> Result<Vec<Finding>, Failure> {
-    remove_roots_of_other_sites(changed, &[], live, source_name)
-}
-
-/// Like [`remove_roots_of_other_clusters`], but also tells apart the owners with one name and one
-/// folder.
+/// Owners with the same name and folder are told apart by their site.
 ///
 /// # Errors
-/// Fails if every root is removed.
+/// Fails if every root is removed, which means that the user selected the wrong cluster.
 pub fn remove_roots_of_other_sites(
     changed: &mut Vec<ChangedRoot>,
     marks: &[SiteMarks],
@@ -143,13 +132,14 @@ fn is_tracked_by_other_application(live_object: &Value, owner: &Owner) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use leeward_kustomize::restrict::Restrictor;
+    use serde_json::json;
+
     use super::*;
     use crate::discovery::Root;
-    use leeward_kustomize::restrict::Restrictor;
     use crate::model::live::{Absence, ErrorReason, RequestError};
     use crate::model::path::RepoPath;
     use crate::preview::RootChange;
-    use serde_json::json;
 
     /// Returns a root that contains one `ConfigMap` and is owned by `manifest`.
     fn changed_root(controller: Controller, manifest: Value) -> ChangedRoot {
@@ -203,7 +193,7 @@ mod tests {
             objects: [(id, owner), (change.built.before[0].id.clone(), object)].into(),
             ..LiveData::default()
         };
-        let findings = remove_roots_of_other_clusters(&mut vec![change], &live, "context a")
+        let findings = remove_roots_of_other_sites(&mut vec![change], &[], &live, "context a")
             .map_err(|failure| failure.message)?;
         Ok(findings.iter().map(|finding| finding.id).collect())
     }

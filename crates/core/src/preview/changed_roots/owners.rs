@@ -210,13 +210,14 @@ fn unbuilt_fields(owner: &Owner) -> Map<String, Value> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
-    use crate::discovery::Controller;
-    use leeward_kustomize::restrict::Restrictor;
-    use crate::discovery::Site;
-    use crate::preview::changed_roots::pair_owners;
-    use serde_json::json;
     use std::slice::from_ref;
+
+    use leeward_kustomize::restrict::Restrictor;
+    use serde_json::json;
+
+    use super::*;
+    use crate::discovery::{Controller, Site};
+    use crate::preview::changed_roots::pair_owners;
 
     /// Returns a root with owners of these names and manifests.
     fn root(owners: &[(&str, Value)]) -> Root {

@@ -76,8 +76,9 @@ fn with_namespace(mut object: Object, namespace: Option<String>) -> Object {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use serde_json::json;
+
+    use super::*;
 
     /// Resolves three objects: one with a namespace, one without, and a cluster-scoped one.
     fn namespaces(owner: &Value) -> Vec<Option<String>> {

@@ -52,8 +52,9 @@ mod tests {
     use crate::preview::controller::find_controller;
     use crate::preview::fixtures::{
         application, applied, changed_root, cluster, default_options, kustomization, live_state,
+        preview,
     };
-    use crate::preview::{ApplyMethod, RootPreview, preview};
+    use crate::preview::{ApplyMethod, RootPreview};
 
     /// The message and the hint of the simulated read error.
     const READ_ERROR: &str = "request failed";

@@ -234,8 +234,9 @@ pub(crate) fn match_regex(pattern: &str, text: &str) -> SelectorMatch {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use serde_json::json;
+
+    use super::*;
 
     #[test]
     fn matches_by_pattern_and_stays_unsure_about_labels() {

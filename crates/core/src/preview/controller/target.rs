@@ -62,7 +62,7 @@ fn clusters_differ(first: &ClusterSettings, second: &ClusterSettings) -> bool {
 
 /// Returns whether a `live` owner only shares its name with the one in Git: its folders or target
 /// cluster differ.
-pub fn is_different_owner(base: &Value, live: &Value) -> bool {
+pub(crate) fn is_different_owner(base: &Value, live: &Value) -> bool {
     are_disjoint(&source_folders(base), &source_folders(live))
         || clusters_differ(&target_cluster(base), &target_cluster(live))
 }

@@ -221,9 +221,10 @@ fn classify_without_managers(
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
     use crate::model::object::Object;
-    use serde_json::json;
 
     fn id() -> ObjectId {
         Object::new(

@@ -106,8 +106,9 @@ pub(crate) fn is_within(inner: &str, outer: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use serde_json::json;
+
+    use super::*;
 
     #[test]
     fn formats_as_pointer_and_in_dotted_notation() {

@@ -139,9 +139,10 @@ pub(crate) fn identity_only(value: &Value) -> Value {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
     use crate::preview::schema::KindSchema;
-    use serde_json::json;
 
     #[test]
     fn an_added_part_is_one_field_and_a_list_is_one_field() {

@@ -221,8 +221,9 @@ fn parse_inventory_entry(entry: &Value) -> Option<ObjectId> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use serde_json::json;
+
+    use super::*;
 
     #[test]
     fn reads_inventory_entries_with_and_without_namespace_and_colon() {

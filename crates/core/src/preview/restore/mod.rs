@@ -24,13 +24,13 @@ pub use declared::DeclaredCluster;
 pub use evidence::{BackupFormat, BucketEvidence, RestoreEvidence, TlsProbe};
 pub use known_cluster::KnownCluster;
 pub use pending::PendingRestore;
+use review::Review;
 pub use source::BackupLocation;
 
 use super::schema::spelling;
 use super::{RootPreview, SharedPreviewData};
 use crate::model::finding::{Finding, Level, ids};
 use crate::model::live::{LiveData, RequestError};
-use review::Review;
 
 impl PendingRestore {
     /// Checks the Restore, and adds the findings to its entry in `roots`.

@@ -15,12 +15,11 @@ use crate::model::live::{ErrorReason, LiveData, ReadResult, RequestError};
 use crate::model::object::{BACKUP_KIND, Object, ObjectId, PXC_GROUP, PXC_KIND, RESTORE_KIND};
 use crate::model::substitution::has_variable_or_placeholder;
 use crate::model::version::Version;
-use crate::preview::DeclaredSecrets;
 use crate::preview::argocd::hook_type;
 use crate::preview::changed_roots::ChangedRoot;
 use crate::preview::controller::desired::desired_object;
 use crate::preview::identity::{find_read_result, pair_manifests};
-use crate::preview::{ObjectAction, ObjectPreview, RootController, RootPreview};
+use crate::preview::{DeclaredSecrets, ObjectAction, ObjectPreview, RootController, RootPreview};
 
 const REMOVAL_HINT: &str = "remove the Restore from Git if it has already run";
 

@@ -4,9 +4,8 @@
 
 use serde_json::{Map, Value};
 
-use crate::model::quantity;
-
 use super::node::{SchemaNode, ValueType};
+use crate::model::quantity;
 
 impl SchemaNode {
     /// Returns whether two values mean the same to the API server.

@@ -24,7 +24,8 @@ use serde_json::Value;
 
 use crate::model::object::ObjectId;
 
-pub use node::{ListMerge, MapMerge, SchemaNode, TypeShape, ValueType};
+pub use node::SchemaNode;
+pub(crate) use node::{ListMerge, TypeShape, ValueType};
 
 /// The schema of one kind.
 #[derive(Debug, Clone, PartialEq)]
@@ -61,7 +62,7 @@ impl fmt::Display for SchemaSource {
 
 impl KindSchema {
     /// Returns the fallback schema, which describes `metadata` and allows any other field.
-    pub fn unknown() -> Self {
+    pub(crate) fn unknown() -> Self {
         let mut shape = TypeShape::new(ValueType::Any);
         shape.is_resource = true;
         shape
@@ -145,7 +146,7 @@ impl KindSchema {
     }
 
     /// Returns whether the schema ships with leeward, and so may differ from the cluster's.
-    pub fn is_embedded(&self) -> bool {
+    pub(crate) fn is_embedded(&self) -> bool {
         matches!(self.source, SchemaSource::Embedded { .. })
     }
 }

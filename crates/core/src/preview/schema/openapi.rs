@@ -8,10 +8,9 @@ use std::sync::Arc;
 
 use serde_json::{Map, Value};
 
-use crate::model::object::ObjectId;
-
 use super::embedded::METADATA;
 use super::node::{ListMerge, MapMerge, SchemaNode, TypeShape, ValueType};
+use crate::model::object::ObjectId;
 
 /// The prefix of every `$ref`.
 const DEFINITIONS: &str = "#/components/schemas/";

@@ -25,7 +25,11 @@ static NEWEST_CLUSTER: LazyLock<KindSchema> = LazyLock::new(|| newest_schema(PXC
 static NEWEST_RESTORE: LazyLock<KindSchema> = LazyLock::new(|| newest_schema(RESTORE_KIND));
 
 /// Checks the backup settings of a cluster in Git.
-pub fn check_cluster(cluster: &Cluster, operator: Option<Version>, crds: &Crds) -> Vec<Finding> {
+pub(crate) fn check_cluster(
+    cluster: &Cluster,
+    operator: Option<Version>,
+    crds: &Crds,
+) -> Vec<Finding> {
     let mut spec = match PredictedCluster::new(cluster) {
         Some(predicted) => predicted.written_spec(),
         None => json!({"crVersion": cluster.cr_version, "backup": cluster.backup.value}),

@@ -2,7 +2,8 @@
 
 use serde_json::{Value, json};
 
-use super::{KindSchema, ListMerge, MapMerge, SchemaNode};
+use super::node::MapMerge;
+use super::{KindSchema, ListMerge, SchemaNode};
 use crate::model::object::ObjectId;
 
 /// Returns the schema of a CRD, given the schema of its `spec`.

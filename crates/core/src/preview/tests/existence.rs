@@ -11,9 +11,9 @@ use crate::model::object::Object;
 use crate::preview::controller::find_controller;
 use crate::preview::fixtures::{
     METHODS, application, applied, changed_root, cluster, default_options, has_differences,
-    live_state, owner, run_preview,
+    live_state, owner, preview, run_preview,
 };
-use crate::preview::{ApplyMethod, Basis, ObjectAction, preview};
+use crate::preview::{ApplyMethod, Basis, ObjectAction};
 
 #[test]
 fn unread_object_has_an_unknown_outcome() {

@@ -7,13 +7,13 @@
 use serde_json::{Value, json};
 
 use super::format_effective_changes;
+use crate::preview::ApplyMethod;
 use crate::preview::controller::find_controller;
 use crate::preview::diff::field_path;
 use crate::preview::fixtures::{
     METHODS, applied, changed_root, cluster, default_options, fields_v1, has_differences,
-    kustomization, live_state, owner, run_preview,
+    kustomization, live_state, owner, preview, run_preview,
 };
-use crate::preview::{ApplyMethod, preview};
 
 const NO_CHANGES: [&str; 0] = [];
 

@@ -7,8 +7,9 @@ use crate::model::finding::ids;
 use crate::preview::controller::find_controller;
 use crate::preview::fixtures::{
     METHODS, applied, changed_root, default_options, fields_v1, kustomization, live_state, owner,
+    preview,
 };
-use crate::preview::{ApplyMethod, ObjectPreview, preview};
+use crate::preview::{ApplyMethod, ObjectPreview};
 use crate::redact::known_fields::{is_known_field, visit_scalars};
 
 const CIPHERTEXT: &str = "ENC[AES256_GCM,data:AA==,iv:AA==,tag:AA==,type:str]";

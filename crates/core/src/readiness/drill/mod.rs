@@ -43,7 +43,7 @@ pub enum DrillStanding {
     Unmanaged,
 }
 
-impl_as_str! { DrillStanding:
+impl_as_str! { pub DrillStanding:
     Failed "failed", Overdue "overdue", NotSetUp "not-set-up", CannotTell "cannot-tell",
     NotChecked "not-checked", NeverDrilled "never-drilled", Passed "passed", Excluded "excluded",
     Unmanaged "unmanaged"

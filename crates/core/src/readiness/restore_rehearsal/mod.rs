@@ -109,15 +109,9 @@ impl RestoreRehearsal {
 }
 
 /// Returns the problems and the warnings about unknown fields in a cluster's backup settings.
+///
+/// The `crds` decide which fields exist.
 pub fn judge_spelling(
-    cluster: &Cluster,
-    operator: Option<Version>,
-) -> (Vec<CheckResult>, Vec<Finding>) {
-    judge_spelling_with_crds(cluster, operator, &Crds::default())
-}
-
-/// Like [`judge_spelling`], but lets the `crds` decide which fields exist.
-pub fn judge_spelling_with_crds(
     cluster: &Cluster,
     operator: Option<Version>,
     crds: &Crds,

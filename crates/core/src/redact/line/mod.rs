@@ -11,17 +11,15 @@ mod tests;
 mod userinfo;
 mod value;
 
-pub use multiline::MultilineRedactor;
-
 use std::ops::{Range, RangeInclusive};
 use std::sync::{LazyLock, OnceLock};
 
 use memchr::memchr;
-use regex::Regex;
-use regex::bytes;
+use regex::{Regex, bytes};
 
 use super::REDACTED;
 use super::names::{self, is_descriptive, may_be_secret};
+pub(crate) use multiline::MultilineRedactor;
 use rule::{PASSWORD_CLIENTS, RULES, SecretExtent};
 use value::value_end;
 
@@ -109,7 +107,7 @@ pub(super) fn find_secrets(text: &str) -> Vec<&str> {
 }
 
 /// Decodes a log line, and strips ANSI escapes and trailing whitespace.
-pub fn decode_log_line(line: &[u8]) -> String {
+pub(crate) fn decode_log_line(line: &[u8]) -> String {
     let text = String::from_utf8_lossy(line);
     let text = if memchr(b'\x1b', line).is_none() {
         text

@@ -66,7 +66,7 @@ enum OpenConstruct {
 
 /// Redacts consecutive lines of a text, taking the previous lines into account.
 #[derive(Debug, Default)]
-pub struct MultilineRedactor {
+pub(crate) struct MultilineRedactor {
     state: OpenConstruct,
 }
 
@@ -77,7 +77,7 @@ impl MultilineRedactor {
     }
 
     /// Redacts the next line.
-    pub fn redact_next(&mut self, line: &str) -> String {
+    pub(crate) fn redact_next(&mut self, line: &str) -> String {
         let previous_state = self.state;
         self.advance(line);
         let indent = line.len() - line.trim_start().len();
@@ -101,12 +101,12 @@ impl MultilineRedactor {
     }
 
     /// Returns whether the next line can be redacted without knowing the previous ones.
-    pub fn is_idle(&self) -> bool {
+    pub(crate) fn is_idle(&self) -> bool {
         self.state == OpenConstruct::Nothing
     }
 
     /// Updates the state for lines that will not be displayed. This is faster than redacting them.
-    pub fn skip(&mut self, lines: &[u8]) {
+    pub(crate) fn skip(&mut self, lines: &[u8]) {
         let mut offset = 0;
         let mut processed_to = 0;
         while offset < lines.len() {

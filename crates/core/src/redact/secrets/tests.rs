@@ -1,7 +1,8 @@
 //! Tests which values of an object count as secrets.
 
-use super::*;
 use serde_json::json;
+
+use super::*;
 
 #[test]
 fn finds_variables_and_options_with_sensitive_names() {

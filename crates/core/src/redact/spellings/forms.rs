@@ -4,8 +4,8 @@ use super::{Spellings, host_of};
 use crate::model::backup::Storage;
 use crate::model::placeholder::split_folders;
 use crate::model::port_forward::ServicePort;
-use crate::redact::REDACTED;
 use crate::model::raw_url::RawUrl;
+use crate::redact::REDACTED;
 
 impl Spellings {
     /// Adds the forms of a storage's address. `shown` is the storage with templates for its settings.
@@ -54,7 +54,11 @@ impl Spellings {
             url.trim_end_matches('/'),
             shown_url.trim_end_matches('/'),
         );
-        self.add(Some(endpoint), RawUrl::new(url).authority(), shown_authority);
+        self.add(
+            Some(endpoint),
+            RawUrl::new(url).authority(),
+            shown_authority,
+        );
         self.add_host(endpoint, host, shown_host);
         if host == shown_host {
             return;

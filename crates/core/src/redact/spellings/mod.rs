@@ -10,11 +10,12 @@ mod quoted;
 
 use std::collections::BTreeMap;
 
+pub(super) use builder::SpellingsBuilder;
+use quoted::Finder;
+
 use super::REDACTED;
 use crate::model::location::canonical_endpoint;
 use crate::model::location_template::segments;
-pub(super) use builder::SpellingsBuilder;
-use quoted::Finder;
 use crate::model::raw_url::RawUrl;
 
 #[derive(Default)]

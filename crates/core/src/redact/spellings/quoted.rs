@@ -8,8 +8,8 @@ use std::ops::Range;
 use aho_corasick::AhoCorasick;
 
 use super::Spellings;
-use crate::redact::{MIN_SECRET_LENGTH, template};
 use crate::model::raw_url::RawUrl;
+use crate::redact::{MIN_SECRET_LENGTH, template};
 
 /// A shorter value matches only a whole word, because it may be a part of an ordinary one.
 const MIN_DISTINCTIVE_LENGTH: usize = 8;

@@ -11,7 +11,7 @@ use super::RestoreOptions;
 use super::options::is_fill_in;
 use crate::model::backup::Storage;
 use crate::render::restore::restore_name;
-use crate::render::restore_steps::restore_steps_on_site;
+use crate::render::restore_steps::restore_steps;
 use crate::render::template;
 
 /// The folder that a restore reads, for its `backupSource`.
@@ -67,17 +67,11 @@ pub struct CopyRestore<'a> {
 
 /// Returns the manifest, without `pitr`.
 ///
+/// The commands in the comments name `context`, if it is known.
+///
 /// # Errors
 /// Fails if a value for a comment contains a control character.
-pub fn render_copy_restore(restore: &CopyRestore) -> anyhow::Result<String> {
-    render_copy_restore_on_site(restore, None)
-}
-
-/// Like [`render_copy_restore`]. The commands in the comments name `context`, if it is known.
-pub fn render_copy_restore_on_site(
-    restore: &CopyRestore,
-    context: Option<&str>,
-) -> anyhow::Result<String> {
+pub fn render_copy_restore(restore: &CopyRestore, context: Option<&str>) -> anyhow::Result<String> {
     #[derive(Serialize)]
     struct Context<'a> {
         name: String,
@@ -94,7 +88,7 @@ pub fn render_copy_restore_on_site(
         name: restore_name("copy", restore.cluster, &backup),
         destination: format!("s3://{folder}/{}", restore.object_prefix),
         has_fill_ins: restore.options.needs_secrets() || restore.source.s3.values().any(is_fill_in),
-        steps: restore_steps_on_site(restore.namespace, restore.cluster, None, context),
+        steps: restore_steps(restore.namespace, restore.cluster, None, context),
         restore,
     };
 

@@ -19,8 +19,8 @@ use super::write::{
 /// of the old one.
 #[derive(Debug, Clone, Copy)]
 pub struct KeyRename {
-    pub from: &'static str,
-    pub to: &'static str,
+    pub(crate) from: &'static str,
+    pub(crate) to: &'static str,
 }
 
 /// Edits `text`, a document with the value `old`, to have the value `new`. The caller must check

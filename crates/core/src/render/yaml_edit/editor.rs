@@ -10,7 +10,7 @@ use crate::model::yaml::indent;
 
 /// A text that ends with a line ending, so that its last line needs no special handling.
 pub(super) struct SourceText {
-    pub text: String,
+    pub(crate) text: String,
     /// Whether the last line ending was added here. It is then removed from the result again.
     has_added_ending: bool,
 }
@@ -41,7 +41,7 @@ impl SourceText {
 /// The pending edits of a [`SourceText`].
 pub(super) struct TextEditor<'a> {
     /// The text before any edit.
-    pub text: &'a str,
+    pub(crate) text: &'a str,
     has_added_ending: bool,
     replacements: Vec<(Range<usize>, String)>,
 }

@@ -6,13 +6,13 @@
 #[cfg(test)]
 mod tests;
 
+use leeward_kustomize::encoding;
 use serde_json::{Value, json};
 
 use super::diff::{KeyRename, edit_document};
+use super::lines;
 use super::outline::{Collection, CollectionStyle};
-use super::{lines};
 use crate::failure::Failure;
-use leeward_kustomize::encoding;
 use crate::model::helm::ValuesLocation;
 use crate::model::yaml;
 

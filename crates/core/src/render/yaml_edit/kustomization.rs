@@ -10,8 +10,7 @@ mod properties;
 #[cfg(test)]
 mod tests;
 
-pub use item::{KustomizationItem, PatchTarget};
-
+use leeward_kustomize::encoding;
 use serde_json::Value;
 
 use super::editor::SourceText;
@@ -19,8 +18,8 @@ use super::outline::{Collection, CollectionStyle};
 use super::write::format_flow_entry;
 use super::{lines, parses_to};
 use crate::failure::{Failure, refused};
-use leeward_kustomize::encoding;
 use crate::model::yaml;
+pub use item::{KustomizationItem, PatchTarget};
 
 /// The comment on a key that leeward created. Such a key is removed together with its last item.
 const CREATED_MARKER: &str = "# added by leeward";

@@ -20,18 +20,17 @@ mod lines;
 mod outline;
 mod write;
 
-pub use diff::KeyRename;
-pub use file::{YamlFile, apply_difference};
-pub use kustomization::{KustomizationItem, PatchTarget, insert_item, remove_item};
-pub use kustomization::{insert_items, try_remove_items};
-pub(crate) use write::write_document;
-
 use serde_json::Value;
 
 use crate::model::yaml;
+pub(crate) use diff::KeyRename;
+pub use file::{YamlFile, apply_difference};
+pub use kustomization::{
+    KustomizationItem, PatchTarget, insert_item, insert_items, remove_item, try_remove_items,
+};
+pub(crate) use write::write_document;
 
 /// Returns whether `text` is a single document with the value `expected`.
 fn parses_to(text: &str, expected: &Value) -> bool {
     yaml::parse_documents(text).is_ok_and(|documents| documents == std::slice::from_ref(expected))
 }
-

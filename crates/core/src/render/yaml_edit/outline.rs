@@ -13,11 +13,11 @@ use crate::model::yaml::indent;
 
 /// A mapping or a list.
 pub(super) struct Collection {
-    pub style: CollectionStyle,
-    pub is_list: bool,
+    pub(crate) style: CollectionStyle,
+    pub(crate) is_list: bool,
     /// The offset of the opening bracket, or of the first entry in block style.
-    pub start: usize,
-    pub entries: Vec<EntrySpan>,
+    pub(crate) start: usize,
+    pub(crate) entries: Vec<EntrySpan>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -31,15 +31,15 @@ pub(super) enum CollectionStyle {
 /// The position of a field of a mapping, or of an item of a list.
 pub(super) struct EntrySpan {
     /// The key without quotes. `None` for a list item.
-    pub key: Option<String>,
-    pub start: usize,
+    pub(crate) key: Option<String>,
+    pub(crate) start: usize,
     /// The offset after the colon or the dash.
-    pub value_start: usize,
+    pub(crate) value_start: usize,
     /// The end of the value. In block style, this includes a comment on its last line, but not the
     /// line ending.
-    pub end: usize,
+    pub(crate) end: usize,
     /// The offset of the comma that follows the entry in flow style.
-    pub comma: Option<usize>,
+    pub(crate) comma: Option<usize>,
 }
 
 impl Collection {

@@ -31,7 +31,7 @@ impl AdvanceOutcome {
 
 impl AdvanceReport {
     /// Returns the metrics of this run. `interval` is the time until the next scheduled one.
-    pub fn metrics(&self, started_at: Timestamp, interval: Duration) -> String {
+    pub(crate) fn metrics(&self, started_at: Timestamp, interval: Duration) -> String {
         let clusters: Vec<Value> = self.clusters.iter().map(|cluster| json!(cluster)).collect();
         let gauge = Gauge {
             name: "leeward_advance_cluster_state",

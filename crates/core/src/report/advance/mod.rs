@@ -12,7 +12,6 @@ use super::{ManualChange, PullRequestStatus};
 use crate::model::incident::Stage;
 use crate::model::progress::{AdvanceState, Progress, Reason};
 use crate::redact::{redact_lines, redact_url_credentials};
-
 pub use protection::{AdvanceOutcome, ClusterProtection};
 
 /// The steps that a run has taken, and the situation of each cluster afterwards.
@@ -98,7 +97,7 @@ impl AdvanceReport {
 
     /// Removes secrets from the messages, which quote logs, controllers and forges.
     #[must_use]
-    pub fn redacted(mut self) -> Self {
+    pub(crate) fn redacted(mut self) -> Self {
         for step in &mut self.steps {
             step.message = redact_lines(&step.message);
         }

@@ -11,24 +11,24 @@ use crate::suggestion::{Hint, SuggestedCommand};
 /// What may be deleted of a cluster's test backups, and of the Backups on its unused storages.
 #[derive(Debug, Clone, Default, Serialize)]
 pub struct DeletionsReport {
-    pub deletions: Vec<DeletionReport>,
+    pub(crate) deletions: Vec<DeletionReport>,
     /// The reason why there is no command although an unused storage has backups.
-    pub deletion_blocked: Option<&'static str>,
+    pub(crate) deletion_blocked: Option<&'static str>,
 }
 
 /// A command that deletes Backups.
 #[derive(Debug, Clone, Serialize)]
-pub struct DeletionReport {
+pub(crate) struct DeletionReport {
     /// The names of the Backups.
-    pub backups: Vec<String>,
+    pub(crate) backups: Vec<String>,
     /// Whether all of them are leeward's test backups.
-    pub test_backups: bool,
+    pub(crate) test_backups: bool,
     /// A human-readable description of the Backups and of the data that their deletion destroys.
-    pub description: String,
+    pub(crate) description: String,
     /// A shell line that prints the script and runs it.
-    pub command: Hint,
+    pub(crate) command: Hint,
     /// The command that only prints the script.
-    pub script_command: Hint,
+    pub(crate) script_command: Hint,
 }
 
 impl DeletionsReport {

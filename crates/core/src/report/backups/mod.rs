@@ -76,52 +76,44 @@ pub struct StorageSummary {
 /// A backup and its retention.
 #[derive(Debug, Clone, Serialize)]
 pub struct RetainedBackupReport {
-    pub name: String,
-    pub storage: String,
-    pub schedule: Option<String>,
+    pub(crate) name: String,
+    pub(crate) storage: String,
+    pub(crate) schedule: Option<String>,
     /// `status.state`.
-    pub state: String,
-    pub created: Option<Timestamp>,
-    pub completed: Option<Timestamp>,
-    pub destination: String,
+    pub(crate) state: String,
+    pub(crate) created: Option<Timestamp>,
+    pub(crate) completed: Option<Timestamp>,
+    pub(crate) destination: String,
     /// The total size of its objects; null if the storage was not listed.
-    pub bytes: Option<u64>,
+    pub(crate) bytes: Option<u64>,
     /// The reason why it is kept: `retention`, `on-demand`, `failed`, `schedule-gone`, `no-limit`,
     /// `legacy-labels`, `unfinished`, `deleting`.
     #[serde(rename = "kept")]
-    pub retention_reason: &'static str,
+    pub(crate) retention_reason: &'static str,
     /// The number of further successful runs of its schedule after which retention deletes it.
-    pub runs_left: Option<u64>,
+    pub(crate) runs_left: Option<u64>,
     /// The time of that deletion, assuming that every run succeeds.
     #[serde(rename = "about")]
-    pub estimated_deletion: Option<Timestamp>,
+    pub(crate) estimated_deletion: Option<Timestamp>,
     /// Whether its data stays in the storage when the Backup object is deleted.
-    pub leaves_data: bool,
+    pub(crate) leaves_data: bool,
     /// Present if the backup is on a volume.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub volume: Option<BackupVolume>,
+    pub(crate) volume: Option<BackupVolume>,
     /// Present for a successful backup on a volume: its Restore, as YAML.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub restore_manifest: Option<String>,
+    pub(crate) restore_manifest: Option<String>,
     /// Whether it succeeded and is not being deleted.
     #[serde(skip)]
-    pub is_restorable: bool,
+    pub(crate) is_restorable: bool,
     /// The text of the column `STAYS UNTIL`.
     #[serde(skip)]
-    pub stays_until: String,
+    pub(crate) stays_until: String,
 }
 
 impl RetainedBackupReport {
-    pub fn new(retained: &RetainedBackup, bytes: Option<u64>) -> Self {
-        Self::reviewed(retained, bytes, None)
-    }
-
-    /// Like [`Self::new`], with the `verdict` that a deletion script follows for this Backup.
-    pub fn reviewed(
-        retained: &RetainedBackup,
-        bytes: Option<u64>,
-        verdict: Option<&Verdict>,
-    ) -> Self {
+    /// `verdict` is what a deletion script follows for this Backup.
+    pub fn new(retained: &RetainedBackup, bytes: Option<u64>, verdict: Option<&Verdict>) -> Self {
         let backup = &retained.backup;
         Self {
             name: backup.meta.name.clone(),
@@ -366,7 +358,7 @@ mod tests {
         let until = Expiry::At("2031-01-01T03:00:00Z".parse().unwrap());
         let verdict = Err(Hold::Retention("yearly".to_owned(), until));
         let describe = |reason| {
-            RetainedBackupReport::reviewed(&kept_because(reason), None, Some(&verdict)).stays_until
+            RetainedBackupReport::new(&kept_because(reason), None, Some(&verdict)).stays_until
         };
 
         assert_eq!(

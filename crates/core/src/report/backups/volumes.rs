@@ -32,7 +32,7 @@ pub(super) fn write_volumes(
             "To restore from a volume, apply one manifest. It replaces the cluster's data and replays no binlogs. leeward can neither check nor copy a volume.",
         );
         let (namespace, name) = cluster.split_once('/').unwrap_or_default();
-        writer.unwrapped_rows("steps", restore_steps(namespace, name, None));
+        writer.unwrapped_rows("steps", restore_steps(namespace, name, None, None));
     }
 
     for backup in backups {

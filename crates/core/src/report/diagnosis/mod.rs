@@ -104,9 +104,9 @@ pub struct DiagnosisReport {
 pub struct TargetVerdict {
     /// Whether everything that backups, retention and the binlog collector do was allowed and
     /// worked.
-    pub works: bool,
+    pub(crate) works: bool,
     /// The region to write into the storage.
-    pub region: String,
+    pub(crate) region: String,
 }
 
 /// The clusters and storages that were diagnosed.
@@ -153,10 +153,10 @@ pub struct SuspectReport {
 #[schemars(rename = "ContradictionLine")]
 pub struct ExplainedContradiction {
     #[serde(flatten)]
-    pub contradiction: Contradiction,
+    pub(crate) contradiction: Contradiction,
     /// The contradiction in a sentence.
     #[serde(rename = "says")]
-    pub explanation: String,
+    pub(crate) explanation: String,
 }
 
 /// The state of the cluster's objects. "The endpoint" is that of the failing storage.
@@ -217,9 +217,9 @@ pub struct FailedReadReport {
 #[schemars(rename = "ElsewhereLine")]
 pub struct OtherFailureReport {
     /// The storages on that endpoint.
-    pub storages: Vec<String>,
+    pub(crate) storages: Vec<String>,
     /// The most likely cause.
-    pub suspect: SuspectReport,
+    pub(crate) suspect: SuspectReport,
 }
 
 /// A log that was read.
@@ -227,10 +227,10 @@ pub struct OtherFailureReport {
 #[schemars(rename = "SourceLine")]
 pub struct LogSummary {
     /// Its name.
-    pub name: String,
+    pub(crate) name: String,
     /// How many lines it has.
     #[serde(rename = "lines")]
-    pub line_count: u64,
+    pub(crate) line_count: u64,
 }
 
 impl DiagnosisReport {

@@ -12,12 +12,6 @@ mod outcome;
 mod text;
 mod title;
 
-pub(super) use checks::is_summarized;
-pub use diff::{changed_lines, unified_diff};
-pub use manual::{ManualChange, ManualForm, ManualStep};
-pub use outcome::{ClusterOutcome, Destination};
-pub(super) use title::Effect;
-
 use serde::Serialize;
 
 use super::clock::ClockReport;
@@ -29,6 +23,13 @@ use crate::model::incident::{Action, Stage};
 use crate::model::repair::RepairedSetting;
 use crate::plan::BackupChange;
 use crate::suggestion::Hint;
+pub(super) use checks::is_summarized;
+pub use diff::{changed_lines, unified_diff};
+pub(crate) use manual::ManualStep;
+pub use manual::{ManualChange, ManualForm};
+pub use outcome::ClusterOutcome;
+pub(crate) use outcome::Destination;
+pub(super) use title::Effect;
 
 /// A planned recovery, and for `propose` its commit and pull request.
 #[derive(Debug, Clone, PartialEq, Serialize)]
@@ -76,9 +77,9 @@ pub struct PlanReport {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct LiveWarning {
     /// The cluster, object or root that it is about. Empty if it is about none of them.
-    pub subject: String,
+    pub(crate) subject: String,
     #[serde(flatten)]
-    pub finding: Finding,
+    pub(crate) finding: Finding,
 }
 
 /// The error that ended the run.

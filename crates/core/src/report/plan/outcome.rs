@@ -36,9 +36,9 @@ pub struct ClusterOutcome {
 /// A storage that receives backups or binlogs.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Destination {
-    pub storage: String,
+    pub(crate) storage: String,
     /// `host:port/bucket/folder`, the storage's name if Git does not show that, or `None` for volumes.
-    pub location: Option<String>,
+    pub(crate) location: Option<String>,
 }
 
 impl ClusterOutcome {

@@ -3,8 +3,7 @@
 use serde_json::Value;
 use similar::{ChangeTag, TextDiff};
 
-use crate::preview::FieldChange;
-use crate::preview::pointers_overlap;
+use crate::preview::{FieldChange, pointers_overlap};
 use crate::report::Style;
 
 /// The number of unchanged lines around each hunk.

@@ -5,8 +5,7 @@ use std::collections::BTreeSet;
 use super::summary::{describe_counts, has_warning};
 use super::{PreviewReport, PreviewSummary, difference, restores};
 use crate::model::finding::{Finding, Level, ids};
-use crate::preview::BackupEffect;
-use crate::preview::{FieldChange, ObjectAction, ObjectPreview, pointers_overlap};
+use crate::preview::{BackupEffect, FieldChange, ObjectAction, ObjectPreview, pointers_overlap};
 use crate::report::phrases::pluralize;
 
 /// The most effects that the line names. The warnings have all of them.

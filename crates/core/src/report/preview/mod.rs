@@ -22,17 +22,15 @@ mod summary;
 mod tests;
 mod text;
 
-pub use summary::PreviewSummary;
-
 use serde::Serialize;
 
 use super::next_step;
 use super::revision::NamedCommit;
 use crate::model::finding::{Finding, ids};
 use crate::model::object::PXC_KIND;
-use crate::preview::BackupEffect;
-use crate::preview::{ObjectAction, ObjectPreview, RootPreview};
+use crate::preview::{BackupEffect, ObjectAction, ObjectPreview, RootPreview};
 use crate::suggestion::Hint;
+pub use summary::PreviewSummary;
 
 /// The predicted effect of merging `head` into `base`.
 #[derive(Debug, Clone, PartialEq, Serialize)]

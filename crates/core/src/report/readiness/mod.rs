@@ -22,7 +22,6 @@ use crate::model::incident::{Action, Incident, Stage};
 use crate::readiness::{CheckResult, Question, Readiness};
 use crate::redact::redact_url_credentials;
 use crate::suggestion::Hint;
-
 pub use drill::{CheckReport, ClusterDrills};
 
 /// The readiness of the clusters of a repository.
@@ -95,37 +94,37 @@ pub struct BackupHistory {
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 pub struct BackupSummary {
     /// The name of the Backup.
-    pub name: String,
+    pub(crate) name: String,
     /// The name of its storage.
-    pub storage: String,
+    pub(crate) storage: String,
     /// When it ended; null if that is not known.
-    pub finished_at: Option<Timestamp>,
+    pub(crate) finished_at: Option<Timestamp>,
     /// The state of its data in the bucket.
-    pub data: DataState,
+    pub(crate) data: DataState,
 }
 
 /// Whether the data of a backup is in its bucket.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-pub enum DataState {
+pub(crate) enum DataState {
     Complete,
     Damaged,
     NotChecked,
 }
 
-impl_as_str!(DataState: Complete "complete", Damaged "damaged", NotChecked "not-checked");
+impl_as_str!(pub(crate) DataState: Complete "complete", Damaged "damaged", NotChecked "not-checked");
 
 /// An open incident.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 pub struct IncidentSummary {
     /// The id of the incident.
-    pub id: String,
+    pub(crate) id: String,
     /// The kind of recovery.
-    pub action: Action,
+    pub(crate) action: Action,
     /// The merged stage; null if the incident is only proposed.
-    pub stage: Option<Stage>,
+    pub(crate) stage: Option<Stage>,
     /// When it was opened.
-    pub opened_at: Option<Timestamp>,
+    pub(crate) opened_at: Option<Timestamp>,
 }
 
 impl ReadinessReport {

@@ -144,13 +144,13 @@ pub struct IncidentStatus {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Advice {
     /// The explanation.
-    pub message: String,
+    pub(crate) message: String,
     /// The command, if there is one.
-    pub hint: Option<Hint>,
+    pub(crate) hint: Option<Hint>,
 }
 
 impl Advice {
-    pub fn new(message: String, command: Option<SuggestedCommand>) -> Self {
+    pub(crate) fn new(message: String, command: Option<SuggestedCommand>) -> Self {
         let hint = command.map(Hint::from);
         Self {
             message,
@@ -249,7 +249,7 @@ pub struct LiveBackup {
 }
 
 // The text after the stage in the column `STAGE`.
-impl_as_str! { IncidentGitState:
+impl_as_str! { pub IncidentGitState:
     Proposed "proposed", Abandoned "abandoned", InBase "", Edited "edited by hand", WithoutEffect "without effect",
     EffectUnknown "effect unknown", Superseded "superseded", Removed "taken out", ClusterGone "cluster gone",
     Unreadable "unreadable"

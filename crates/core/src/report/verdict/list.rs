@@ -36,17 +36,17 @@ pub struct VerdictListReport {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ClusterVerdict {
     /// The cluster, as `ROOT:NAMESPACE/NAME`.
-    pub cluster: String,
+    pub(crate) cluster: String,
     /// The kubeconfig context of its site; null if it is unknown or a service account was used.
-    pub context: Option<String>,
+    pub(crate) context: Option<String>,
     /// The verdict of `report`, or `cannot-tell` if there is none.
-    pub verdict: Outcome,
+    pub(crate) verdict: Outcome,
     /// The checks of this cluster, without a next command; null if `error` prevented them.
-    pub report: Option<VerdictReport>,
+    pub(crate) report: Option<VerdictReport>,
     /// Why the cluster was not verified; null if it was.
-    pub error: Option<String>,
+    pub(crate) error: Option<String>,
     /// A command, flag or field that fixes `error`.
-    pub hint: Option<Hint>,
+    pub(crate) hint: Option<Hint>,
 }
 
 impl ClusterVerdict {

@@ -16,7 +16,7 @@ use crate::suggestion::Hint;
 pub use crate::verify::claim::{CheckedBackup, VerifiedCluster};
 use crate::verify::{Check, Outcome, Verdict, VerdictClaim};
 pub use list::{ClusterVerdict, VerdictListReport};
-pub use saved::{parse_verdict, parse_verdicts};
+pub use saved::parse_verdicts;
 
 /// The result of `leeward verify` for one cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -72,18 +72,18 @@ pub struct VerdictReport {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct NextAdvice {
     /// Why the command is needed, or what has to be true before it can succeed.
-    pub reason: String,
+    pub(crate) reason: String,
     /// A command for later; null if there is none.
-    pub later: Option<LaterCommand>,
+    pub(crate) later: Option<LaterCommand>,
 }
 
 /// A command that follows the next one, or replaces it in another situation.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct LaterCommand {
+pub(crate) struct LaterCommand {
     /// When to run it.
-    pub when: String,
+    pub(crate) when: String,
     /// The command, as one line for a shell.
-    pub command: Hint,
+    pub(crate) command: Hint,
 }
 
 impl VerdictReport {

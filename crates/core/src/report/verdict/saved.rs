@@ -22,7 +22,7 @@ struct DocumentHeader {
 /// # Errors
 /// Refuses another kind or version of report. Also refuses an invalid backup name or time, because
 /// both are written to Git.
-pub fn parse_verdict(text: &str) -> Result<VerdictReport, Failure> {
+pub(crate) fn parse_verdict(text: &str) -> Result<VerdictReport, Failure> {
     let report = parse_document(text)?;
     validate(&report)?;
     Ok(report)

@@ -1,5 +1,6 @@
 //! Tests of the text, Markdown and JSON forms of a verdict.
 
+use super::saved::parse_verdict;
 use super::*;
 use crate::report::Report as _;
 use crate::verify::CheckName;

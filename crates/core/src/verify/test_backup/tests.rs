@@ -277,7 +277,7 @@ fn deadlines_follow_the_operator_and_no_finalizer_deletes_the_data() {
                 rules: rules(version),
                 ..*settings
             }
-            .manifest("leeward-a-1122-1")
+            .manifest("leeward-a-1122-1", &[])
         })
     };
 
@@ -350,7 +350,7 @@ fn the_deadline_follows_the_successful_backups_of_the_cluster() {
             "spec": {"pxcCluster": cluster},
             "status": {"state": state, "completed": format!("2026-11-21T{hours:02}:00:00Z")},
         }))];
-        let (_, manifest) = with_settings(|settings| settings.manifest_after("test", &earlier));
+        let (_, manifest) = with_settings(|settings| settings.manifest("test", &earlier));
         assert_eq!(
             manifest["spec"]["activeDeadlineSeconds"],
             expected_hours * 3600

@@ -54,7 +54,9 @@ impl Cluster {
         for name in self.backups.iter().flat_map(|backup| &backup.schedule) {
             for original in &self.git().spec().schedules {
                 if is_name_during_incident(name, &original.name) {
-                    facts.original_schedules.insert(name.clone(), original.name.clone());
+                    facts
+                        .original_schedules
+                        .insert(name.clone(), original.name.clone());
                 }
             }
         }
@@ -115,7 +117,8 @@ impl World {
         let last_expiry = plan.held().filter_map(|(_, hold)| hold.expiry()).max();
         Err(match last_expiry {
             Some(Expiry::Due | Expiry::At(_)) if !plan.needs_checks() => {
-                Progress::new(Reason::Backup, "restore points are kept").waiting_for("the retention")
+                Progress::new(Reason::Backup, "restore points are kept")
+                    .waiting_for("the retention")
             }
             _ => Progress::new(Reason::Refused, "Backups have to stay").hint(CHECK_HINT),
         })

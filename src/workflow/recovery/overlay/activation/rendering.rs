@@ -2,7 +2,6 @@
 //! the activation method and checks the result.
 
 use anyhow::Context as _;
-
 use leeward_core::failure::refused;
 use leeward_core::model::cluster::Cluster;
 use leeward_core::model::path::RepoPath;
@@ -11,6 +10,7 @@ use leeward_core::render::overlay::{
     ActivationMethod, Overlay, OverlayPlacement, patch_target, render_overlay,
 };
 use leeward_core::render::yaml_edit::{self, PatchTarget};
+
 use crate::state::changes::{FileChanges, read_with_changes};
 use crate::workflow::recovery::overlay::editor::{PlannedOverlay, RootEditor};
 

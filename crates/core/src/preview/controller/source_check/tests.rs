@@ -8,10 +8,9 @@ use crate::model::object::Object;
 use crate::preview::controller::find_controller;
 use crate::preview::fixtures::{
     application, applied, changed_root, cluster, default_options, kustomization, live_state,
+    preview,
 };
-use crate::preview::{
-    ApplyMethod, MergeTarget, ObjectAction, PreviewOptions, RootPreview, preview,
-};
+use crate::preview::{ApplyMethod, MergeTarget, ObjectAction, PreviewOptions, RootPreview};
 
 /// Options for a merge into the default branch, `main`.
 fn merge_into_main() -> PreviewOptions {

@@ -13,12 +13,10 @@ use crate::preview::controller::find_controller;
 use crate::preview::diff::field_path::FieldPath;
 use crate::preview::diff::normalize;
 use crate::preview::fixtures::{
-    METHODS, applied, changed_root, default_options, fields_v1, live_state, owner,
+    METHODS, applied, changed_root, default_options, fields_v1, live_state, owner, preview,
 };
 use crate::preview::properties::{any_manager, any_spec, schemaless_object, with_spec_edit};
-use crate::preview::{
-    ApplyMethod, FieldChange, ObjectAction, ObjectPreview, diff, preview, schema,
-};
+use crate::preview::{ApplyMethod, FieldChange, ObjectAction, ObjectPreview, diff, schema};
 
 /// A condition that can keep a change in Git from reaching the cluster.
 #[derive(Debug, Clone, Copy, PartialEq)]

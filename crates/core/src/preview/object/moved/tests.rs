@@ -12,7 +12,7 @@ use crate::preview::controller::target::DeployTarget;
 use crate::preview::fixtures::{METHODS, applied, cluster, default_options, live_state};
 use crate::preview::{
     ApplyMethod, ObjectAction, ObjectPreview, RootChange, RootController, RootPreview,
-    SharedPreviewData, preview_among,
+    SharedPreviewData, preview_root,
 };
 
 /// Returns an owner called `name` that deploys the folder of the same name. The live objects of the
@@ -84,7 +84,7 @@ fn preview_roots(
     let both = [(&old, &old_controller), (&new, &new_controller)];
     let shared = SharedPreviewData::new(&both, live, &options);
     let preview_root =
-        |root_change, controller| preview_among(root_change, controller, live, &options, &shared);
+        |root_change, controller| preview_root(root_change, controller, live, &options, &shared);
 
     [
         preview_root(&old, &old_controller),
@@ -350,7 +350,7 @@ fn outcome_is_unknown_if_one_owner_switches_between_coexisting_folders() {
             let both = [(&old, &old_controller), (&new, &new_controller)];
             let shared = SharedPreviewData::new(&both, &live, &options);
             let preview_root = |root_change, controller| {
-                preview_among(root_change, controller, &live, &options, &shared)
+                preview_root(root_change, controller, &live, &options, &shared)
                     .objects
                     .remove(0)
             };
@@ -426,7 +426,7 @@ fn roots_of_two_clusters_hand_nothing_over() {
         let options = default_options();
         let both = [(&old, &old_controller), (&new, &new_controller)];
         let shared = SharedPreviewData::new(&both, &live, &options);
-        let preview = preview_among(&old, &old_controller, &live, &options, &shared);
+        let preview = preview_root(&old, &old_controller, &live, &options, &shared);
         (
             preview.objects[0].action,
             preview.objects[0]
