@@ -13,7 +13,9 @@ use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE};
 /// Returns the reason why kustomize cannot read the file.
 pub fn text(bytes: &[u8]) -> Result<Cow<'_, str>, &'static str> {
     let (text, encoding, is_malformed) = UTF_8.decode(bytes);
-    if !is_malformed {
+    if text.contains('\0') {
+        Err("binary, or UTF-16 without a byte order mark")
+    } else if !is_malformed {
         Ok(text)
     } else if encoding == UTF_8 {
         Err("not UTF-8 text")
@@ -22,9 +24,16 @@ pub fn text(bytes: &[u8]) -> Result<Cow<'_, str>, &'static str> {
     }
 }
 
-/// Like [`text`], but replaces invalid bytes. Use it only to search for text.
+/// Like [`text`], but replaces invalid bytes and drops NULs. Use it only to search for text.
+///
+/// A NUL must not hide a word. Otherwise, a cluster in an unreadable file would count as absent.
 pub fn lossy_text(bytes: &[u8]) -> Cow<'_, str> {
-    UTF_8.decode(bytes).0
+    let (text, ..) = UTF_8.decode(bytes);
+    if text.contains('\0') {
+        text.replace('\0', "").into()
+    } else {
+        text
+    }
 }
 
 /// Encodes `text` with the encoding and the byte order mark of `file`.
@@ -73,5 +82,11 @@ mod tests {
         assert_eq!(text(b"a\xE9"), Err("not UTF-8 text"));
         assert_eq!(text(b"\xFF\xFEa"), Err("not valid UTF-16"));
         assert_eq!(lossy_text(b"a\xE9"), "a\u{fffd}");
+    }
+
+    #[test]
+    fn rejects_a_file_with_nuls_but_can_search_it() {
+        assert!(text(b"a\0b\0").is_err());
+        assert_eq!(lossy_text(b"a\0b\0"), "ab");
     }
 }

@@ -128,9 +128,7 @@ impl ExportedRoot {
         let bytes = read_build_input(files, path)?;
         // Refuse excessive YAML aliases, which kubectl 1.32 expands until it runs out of time or
         // memory.
-        if let Ok(text) = encoding::text(&bytes) {
-            yaml::check_aliases(&text)?;
-        }
+        yaml::check_aliases(&encoding::lossy_text(&bytes))?;
 
         with_write_context(atomic_file::write(&destination, bytes, WriteMode::Scratch))
     }

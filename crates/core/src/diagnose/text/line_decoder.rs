@@ -93,7 +93,11 @@ impl LineDecoder {
         let mut text = String::with_capacity(capacity.expect("a block is small"));
         // With this capacity, the decoder consumes the whole block.
         let _progress = self.decoder.decode_to_string(block, &mut text, is_last);
-        self.pending.extend_from_slice(text.as_bytes());
+
+        // NULs between its characters would hide an error from the rules, and a secret from the mask.
+        for part in text.split('\0') {
+            self.pending.extend_from_slice(part.as_bytes());
+        }
     }
 }
 
@@ -141,8 +145,13 @@ mod tests {
     }
 
     #[test]
+    fn drops_the_nuls_of_utf_16_that_was_appended_to_a_log() {
+        assert_eq!(decoded(b"ok\nk\0e\0y\0\n\0", 3), b"ok\nkey\n");
+    }
+
+    #[test]
     fn replaces_only_invalid_bytes() {
-        for bytes in [&b"plain\n"[..], b"\xff", b"\xe9t\xe9\n", b"", b"x", b"x\0y"] {
+        for bytes in [&b"plain\n"[..], b"\xff", b"\xe9t\xe9\n", b"", b"x"] {
             let expected = String::from_utf8_lossy(bytes);
             for size in 1..3 {
                 assert_eq!(decoded(bytes, size), expected.as_bytes());

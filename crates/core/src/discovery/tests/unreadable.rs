@@ -251,3 +251,35 @@ fn byte_order_marks_and_utf_16_do_not_change_the_result() {
         }
     }
 }
+
+#[test]
+fn utf_16_without_a_byte_order_mark_is_reported() {
+    let files = [
+        ("base/cr.yaml", CLUSTER),
+        ("base/kustomization.yaml", "resources:\n- cr.yaml\n"),
+        ("prod/kustomization.yaml", "resources:\n- ../base\n"),
+    ];
+    for (file, text) in files {
+        let mut tree = TestRepo::new(&files);
+        tree.write(file, utf16(text));
+        let discovery = tree.discover();
+        let message =
+            format!("`{file}` cannot be read: binary, or UTF-16 without a byte order mark");
+        assert_eq!(root_paths(&discovery), "", "{file}");
+        assert!(
+            finding_message(&discovery, "kustomization-unreadable").ends_with(&message),
+            "{:?}",
+            discovery.findings
+        );
+    }
+
+    // If only the Flux object has this encoding, the root is found without its owner.
+    let mut tree = TestRepo::new(&files);
+    tree.write("flux.yaml", utf16(&flux("pxc", "./prod")));
+    let discovery = tree.discover();
+
+    assert_eq!(
+        (root_paths(&discovery).as_str(), finding_ids(&discovery)),
+        ("prod", vec!["owner-unreadable"])
+    );
+}
