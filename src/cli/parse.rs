@@ -6,7 +6,8 @@ use std::ffi::OsString;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{ArgMatches, Command, CommandFactory as _, FromArgMatches as _};
 use leeward_core::model::incident::Stage;
-use leeward_core::suggestion::{Arguments, placeholder};
+use leeward_core::redact::redact_url_credentials;
+use leeward_core::suggestion::{Arguments, Flag, placeholder};
 
 use super::flag_rules::{find_variable_to_ignore, list_missing_flags, missing_flag_error};
 use super::matches::{find_on_command_line, is_on_command_line, is_set, long_name};
@@ -140,8 +141,9 @@ fn add_corrected_command(
     };
 
     if error.kind() == ErrorKind::MissingRequiredArgument
-        && let Some(correction) =
-            repair_rules::find_correction(name, matches).or_else(missing_flags)
+        && let Some(correction) = repair_rules::find_correction(name, matches)
+            .or_else(|| find_local_endpoint(name, matches))
+            .or_else(missing_flags)
         && let Some(command) =
             TypedCommand::from_matches(program, all_matches).corrected(&correction)
     {
@@ -149,6 +151,19 @@ fn add_corrected_command(
         error.insert(ContextKind::SuggestedCommand, line);
     }
     error
+}
+
+/// Returns the flag that was meant by `key --endpoint` without a new storage.
+fn find_local_endpoint(command_name: &str, matches: &ArgMatches) -> Option<Arguments> {
+    if command_name != "key" || is_set(matches, "to") || is_set(matches, "bucket") {
+        return None;
+    }
+    find_on_command_line(matches, &["endpoint"])?;
+
+    let url = matches.get_one::<String>("endpoint")?;
+    let mut flags = Flag::LOCAL_ENDPOINT.with(url);
+    flags.redact(&redact_url_credentials);
+    Some(flags)
 }
 
 fn add_usage(error: clap::Error, program: &mut Command, command_name: &str) -> clap::Error {

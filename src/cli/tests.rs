@@ -1,6 +1,6 @@
 //! Checks the conventions that all flags follow.
 
-use clap::error::ErrorKind;
+use clap::error::{ContextKind, ErrorKind};
 use clap::{Arg, ArgAction, Command, CommandFactory as _};
 use leeward_core::suggestion::{Subcommand, writing_flags};
 
@@ -129,4 +129,9 @@ fn key_takes_an_endpoint_only_for_a_new_storage() {
     let error = parse_without_variables(&args).unwrap_err();
 
     assert_eq!(error.kind(), ErrorKind::MissingRequiredArgument);
+    let corrected = error.get(ContextKind::SuggestedCommand).unwrap();
+    assert_eq!(
+        corrected.to_string(),
+        "leeward key --credentials f --local-endpoint a"
+    );
 }
