@@ -1,4 +1,4 @@
-//! The tests without real components that `.ci/run` adds to those of `cargo test`.
+//! The tests without real components that `.ci/run all` adds to those of `cargo test`.
 //!
 //! A folder that also exists in `tests/fast` has the further cases of that command or adapter.
 //! The others run whole incidents, recordings, generated repositories, fuzzed files, public corpora

@@ -110,7 +110,8 @@ pub(crate) const GROUPS: &[Group] = &[
     Group::new("storages", STORAGES_TESTS),
 ];
 
-/// The main story of each component. `.ci/run` runs these.
+/// The main stories, which `.ci/run` runs. Every further component adds minutes to a first run, so
+/// these use only Kubernetes, the operator, Flux, Gitea, MinIO, MySQL and prebuilt programs.
 const CI_TESTS: &[RealTest] = &[
     test!(
         smoke::api_server_accepts_the_crds_and_a_cluster,
@@ -137,10 +138,6 @@ const CI_TESTS: &[RealTest] = &[
         [MINIO, MOUNTS]
     ),
     test!(
-        copy_script::marks_only_complete_copies_and_resumes_on_a_rerun,
-        [KUBERNETES, MINIO, VERSITYGW, RCLONE, OPERATOR_CRDS]
-    ),
-    test!(
         restore::failover::restores_every_row_after_failover_and_failback,
         [OPERATOR, FLUX, MINIO, MYSQL]
     ),
@@ -153,24 +150,8 @@ const CI_TESTS: &[RealTest] = &[
         [KUBERNETES, MINIO, OPERATOR_CRDS]
     ),
     test!(
-        key_delivery::delivers_a_key_with_sops_sealed_secrets_and_kubectl,
-        [
-            KUBERNETES,
-            FLUX,
-            MINIO,
-            SOPS,
-            SEALED_SECRETS,
-            MOUNTS,
-            OPERATOR_CRDS
-        ]
-    ),
-    test!(
         advance::drives_an_outage_to_cleanup_with_flux,
         [OPERATOR, FLUX, MINIO, RCLONE]
-    ),
-    test!(
-        advance::inside_site::five_commands_set_up_a_cronjob_that_fails_over_and_back,
-        [OPERATOR, FLUX, MINIO, MOUNTS]
     ),
     test!(
         remote_bases::build_as_in_kustomize_and_fail_over_through_flux,
@@ -181,7 +162,6 @@ const CI_TESTS: &[RealTest] = &[
         [PROMTOOL, KUSTOMIZE]
     ),
     test!(generated_files::pass_their_linters, [LINTERS, KUSTOMIZE]),
-    test!(gitlab_ci::each_event_runs_its_job, [GITLAB_CI, HELM_CHARTS]),
     test!(
         helm_charts::a_local_chart_is_rendered_as_by_kustomize,
         [HELM_CHARTS]
@@ -196,10 +176,6 @@ const CI_TESTS: &[RealTest] = &[
     ),
     test!(helm_charts::unsafe_fields_do_not_reach_helm, [HELM_CHARTS]),
     test!(
-        argocd_recovery::completes_a_failover_with_argo_cd,
-        [OPERATOR, ARGO_CD, MINIO]
-    ),
-    test!(
         storage::connection::recommends_failover_for_an_unreachable_endpoint,
         [MINIO]
     ),
@@ -212,10 +188,6 @@ const CI_TESTS: &[RealTest] = &[
         [MINIO, MOUNTS]
     ),
     test!(backups::the_manual_recovers_a_deleted_backup, [MINIO]),
-    test!(
-        backups::finds_damage_and_raises_no_false_alarm,
-        [MINIO, VERSITYGW]
-    ),
     test!(
         diagnose_cluster::finds_the_cause_in_the_logs_of_failed_pods,
         [OPERATOR]
@@ -236,18 +208,6 @@ const CI_TESTS: &[RealTest] = &[
     test!(
         fidelity::flux_matches_the_preview,
         [KUBERNETES, FLUX, OPERATOR_CRDS]
-    ),
-    test!(
-        fidelity::argo_cd_server_side_matches_the_preview,
-        [KUBERNETES, ARGO_CD, OPERATOR_CRDS]
-    ),
-    test!(
-        replay::generated::the_judge_detects_wrong_previews,
-        [KUBERNETES, REPLAY]
-    ),
-    test!(
-        replay::generated::every_preview_is_right,
-        [KUBERNETES, REPLAY]
     ),
 ];
 
@@ -417,6 +377,11 @@ const AUTOMATION_TESTS: &[RealTest] = &[
         advance::operator_states::a_stopped_operator_is_named_and_its_time_zone_is_followed,
         [OPERATOR, FLUX, MINIO]
     ),
+    test!(gitlab_ci::each_event_runs_its_job, [GITLAB_CI, HELM_CHARTS]),
+    test!(
+        advance::inside_site::five_commands_set_up_a_cronjob_that_fails_over_and_back,
+        [OPERATOR, FLUX, MINIO, MOUNTS]
+    ),
 ];
 
 /// Drills that fail, are interrupted, or run during an incident.
@@ -547,6 +512,10 @@ const INCIDENTS_TESTS: &[RealTest] = &[
     test!(
         controllers::flux_removes_a_manually_added_storage_and_argo_cd_keeps_it,
         [KUBERNETES, FLUX, ARGO_CD, OPERATOR_CRDS]
+    ),
+    test!(
+        argocd_recovery::completes_a_failover_with_argo_cd,
+        [OPERATOR, ARGO_CD, MINIO]
     ),
 ];
 
@@ -697,6 +666,18 @@ const PREVIEWS_TESTS: &[RealTest] = &[
     test!(
         fidelity::argo_cd_self_healing_matches_the_preview,
         [KUBERNETES, ARGO_CD, OPERATOR_CRDS]
+    ),
+    test!(
+        fidelity::argo_cd_server_side_matches_the_preview,
+        [KUBERNETES, ARGO_CD, OPERATOR_CRDS]
+    ),
+    test!(
+        replay::generated::the_judge_detects_wrong_previews,
+        [KUBERNETES, REPLAY]
+    ),
+    test!(
+        replay::generated::every_preview_is_right,
+        [KUBERNETES, REPLAY]
     ),
 ];
 
@@ -896,6 +877,26 @@ const STORAGES_TESTS: &[RealTest] = &[
         [GARAGE, MOUNTS]
     ),
     test!(stores::faults::ceph_gets_the_right_causes, [CEPH, MOUNTS]),
+    test!(
+        copy_script::marks_only_complete_copies_and_resumes_on_a_rerun,
+        [KUBERNETES, MINIO, VERSITYGW, RCLONE, OPERATOR_CRDS]
+    ),
+    test!(
+        key_delivery::delivers_a_key_with_sops_sealed_secrets_and_kubectl,
+        [
+            KUBERNETES,
+            FLUX,
+            MINIO,
+            SOPS,
+            SEALED_SECRETS,
+            MOUNTS,
+            OPERATOR_CRDS
+        ]
+    ),
+    test!(
+        backups::finds_damage_and_raises_no_false_alarm,
+        [MINIO, VERSITYGW]
+    ),
 ];
 
 /// Tests with real pods. Each starts its own node.

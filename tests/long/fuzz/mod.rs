@@ -37,7 +37,7 @@ enum FuzzOutcome {
 }
 
 #[test]
-#[ignore = "group ci, needs Go"]
+#[ignore = "group generated, needs Go"]
 fn matches_kustomize_5_6() {
     let seeds = all_seeds();
     fuzz(
@@ -48,7 +48,7 @@ fn matches_kustomize_5_6() {
 }
 
 #[test]
-#[ignore = "group ci, needs Go"]
+#[ignore = "group generated, needs Go"]
 fn matches_kustomize_5_8() {
     let seeds = all_seeds();
     fuzz(

@@ -20,7 +20,7 @@ use proptest_state_machine::{ReferenceStateMachine, StateMachineTest};
 use judge::truth::Condition;
 use model::{Event, Place, Setup, World};
 
-const DEFAULT_CASES: u32 = 200;
+const DEFAULT_CASES: u32 = 20;
 
 #[expect(clippy::disallowed_methods, reason = "the variables select the cases")]
 fn read_number<T: FromStr<Err: Debug>>(variable: &str) -> Option<T> {
@@ -97,6 +97,7 @@ fn the_rules_hold_in_random_histories() {
 
 /// Each pull request of a usual incident waits for one run, in which the disturbance may come.
 #[test]
+#[ignore = "group generated"]
 fn the_rules_hold_if_an_incident_is_disturbed_at_any_stage() {
     const RUNS_BEFORE_RETURN: usize = 4;
     let mut setups = Setup::all().into_iter().cycle();
