@@ -29,7 +29,7 @@ fn the_commands_for_a_later_stage_name_its_stage_cluster_and_forge() {
     let body = repo.forge.state().pulls.last().unwrap().body.clone();
     let cluster = "--cluster clusters/prod-a/pxc:pxc-a/cluster1";
     for command in [
-        format!("leeward verify --incident minio-a-1122 {cluster} --stage resume --fetch"),
+        format!("leeward verify --incident minio-a-1122 --stage resume {cluster} --fetch"),
         "leeward withdraw minio-a-1122 --stage resume --forge gitea".to_owned(),
         format!(
             "leeward propose --incident minio-a-1122 --stage failback {cluster} --context NAME --pr --forge gitea"

@@ -71,7 +71,8 @@ fn binlogs_follow_the_schedules_once_their_secret_and_bucket_exist() {
         let status = incident.run("status").success();
         assert!(status.stdout.contains("binlogs-away"), "{status:?}");
         let next = next_command(&incident, "--context eu --kubeconfig ../kubeconfig");
-        assert!(next.contains("--stage failback --read-secrets"), "{next}");
+        assert!(next.contains("--stage failback"), "{next}");
+        assert!(next.ends_with("--read-secrets"), "{next}");
 
         let verified = incident.run(&format!(
             "verify {KUBECONFIG} --wait-timeout 0 --format json"

@@ -411,7 +411,7 @@ fn next_command_in_eu(sites: &DeployedSites) -> String {
 #[test]
 fn status_suggests_the_way_home_from_a_buffer_and_from_the_failover_after_it() {
     let sites = DeployedSites::new(CONTEXTS);
-    let way_home = "leeward propose --incident outage --cluster eu:shop/db --stage failback";
+    let way_home = "leeward propose --incident outage --stage failback --cluster eu:shop/db";
 
     sites.merge("protect", "--storage old --size 10Gi");
     let mut on_volume = sites.backup("eu", "buffer");

@@ -133,7 +133,7 @@ fn a_failback_is_next_only_after_a_backup_on_the_original_storage() {
     assert_eq!(
         next_commands(&stored),
         [
-            "leeward propose --incident outage --cluster eu:shop/db --stage failback --kubeconfig ../kubeconfig"
+            "leeward propose --incident outage --stage failback --cluster eu:shop/db --kubeconfig ../kubeconfig"
         ]
     );
     assert!(unwrapped(&status(&stored)).contains("waiting us:shop/db: a failback needs"));

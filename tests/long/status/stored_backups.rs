@@ -59,10 +59,12 @@ fn a_gap_ends_the_restorable_time_and_calls_for_a_new_backup() {
     assert_eq!(eu["live"]["confirmed_backup"], Value::Null);
     assert_eq!(
         next_command(&eu),
-        "leeward verify --incident outage --cluster eu:shop/db --secrets values --test-backup --kubeconfig ../kubeconfig"
+        "leeward verify --incident outage --cluster eu:shop/db --test-backup --kubeconfig ../kubeconfig --secrets values"
     );
     assert!(
-        next_command(&us).contains("--stage failback --read-secrets"),
+        next_command(&us).contains(
+            "--stage failback --cluster us:shop/db --kubeconfig ../kubeconfig --read-secrets"
+        ),
         "{us}"
     );
 
@@ -112,7 +114,7 @@ fn a_damaged_backup_confirms_nothing_and_is_not_the_newest_good_one() {
     assert_eq!(eu["clock"]["restorable"]["at"], "2026-11-22T10:30:30Z");
     assert!(next_command(&eu).contains("--test-backup"), "{eu}");
     assert!(
-        next_command(&us).contains("--stage resume --read-secrets --confirmed-backup second"),
+        next_command(&us).contains("--stage resume --cluster us:shop/db --confirmed-backup second --kubeconfig ../kubeconfig --read-secrets"),
         "{us}"
     );
 
@@ -148,7 +150,9 @@ fn a_damaged_backup_on_the_original_storage_is_replaced_before_a_failback() {
 
     assert_eq!(eu["live"]["confirmed_backup"], "first");
     assert!(
-        next_command(&eu).contains("--secrets values --test-backup --test-storage old"),
+        next_command(&eu).contains(
+            "--test-backup --test-storage old --kubeconfig ../kubeconfig --secrets values"
+        ),
         "{eu}"
     );
 }

@@ -111,7 +111,7 @@ fn either_id_verifies_resumes_and_cleans_up_the_failover() {
 #[test]
 fn either_id_fails_back_to_the_original_storage() {
     let stored = failed_over();
-    let list = verify_test_backups(&stored, "--storage old --verdict-out ../verdict.json");
+    let list = verify_test_backups(&stored, "--test-storage old --verdict-out ../verdict.json");
     assert_eq!(follow(&stored, &list)["incident"], BUFFER);
 
     let failback = "--stage failback --verdict ../verdict.json";

@@ -273,7 +273,7 @@ fn fail_back_and_clean_up(env: &IncidentEnv<'_>, backup_on_b: &str) {
         .to_string();
 
     // A failback needs a verified backup on A.
-    let (verdict, _) = env.verify_with_backup(&env.storage_a, &["--storage", "minio-a"]);
+    let (verdict, _) = env.verify_with_backup(&env.storage_a, &["--test-storage", "minio-a"]);
 
     assert_eq!(verdict["verdict"], "passed", "{verdict:#}");
     assert_eq!(

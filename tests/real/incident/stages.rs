@@ -140,7 +140,7 @@ impl<'a> StagedIncident<'a> {
     pub(super) fn fail_back(&mut self) {
         self.env.storage_a.restart().unwrap();
         let env = &self.env;
-        env.verify_with_backup(&env.storage_a, &["--storage", "minio-a"]);
+        env.verify_with_backup(&env.storage_a, &["--test-storage", "minio-a"]);
 
         let live = self.deploy_stage(&["--stage", "failback", "--verdict", &env.verdict_path()]);
         for part in ["schedule", "pitr"] {
