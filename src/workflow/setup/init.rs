@@ -15,8 +15,8 @@ use leeward_core::model::finding::{Finding, ids};
 use leeward_core::model::git_address::GitAddress;
 use leeward_core::render::rbac::{SiteRoles, render_manifests};
 use leeward_core::render::setup::{
-    CRONJOB_FILE, CronJob, CronJobSet, NewFile, Pipeline, add_declarations,
-    render_config_with_buffers, render_scheduled_cronjob, render_scheduled_pipeline,
+    CRONJOB_FILE, CronJob, CronJobSet, NewFile, Pipeline, add_declarations, render_config,
+    render_cronjob, render_pipeline,
 };
 use leeward_core::report::{FileOutcome, FindingReport, InitFile, InitReport, SourceReport};
 use leeward_core::setup::{
@@ -251,8 +251,7 @@ impl Initializer<'_> {
             })
             .collect();
         self.buffer_gib = buffers.values().map(|buffer| buffer.total_gib).sum();
-        let mut draft =
-            render_config_with_buffers(forge, repository.reads_outside_files, &choices, &buffers)?;
+        let mut draft = render_config(forge, repository.reads_outside_files, &choices, &buffers)?;
         if !declarations.is_empty() {
             draft.content = add_declarations(&draft.content, declarations)?;
         }
@@ -303,7 +302,7 @@ impl Initializer<'_> {
             self.set_schedule(schedule, &path, check_path.as_deref())?;
             self.check_default_branch(system, &branch)?;
         }
-        self.files.extend(render_scheduled_pipeline(
+        self.files.extend(render_pipeline(
             &Pipeline {
                 system,
                 path: &path,
@@ -475,7 +474,7 @@ impl Initializer<'_> {
             .or_else(|| self.request.image.clone())
             .unwrap_or_else(|| registry.image(VERSION));
         let is_on_forge = registry.has_image(&image);
-        let (files, _) = render_scheduled_cronjob(
+        let (files, _) = render_cronjob(
             &CronJob {
                 image: &image,
                 namespace: &self.account_namespace,

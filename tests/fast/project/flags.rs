@@ -8,8 +8,8 @@ use regex::Regex;
 
 use super::sources::{searchable_lines, source_files};
 
-/// The modules that may spell a flag of leeward. `main` looks for `--format` if parsing fails.
-const SPELLING_MODULES: [&str; 4] = ["cli", "commands", "main", "suggestion"];
+/// The modules that may spell a flag of leeward. `program` looks for `--format` if parsing fails.
+const SPELLING_MODULES: [&str; 4] = ["cli", "commands", "program", "suggestion"];
 
 /// The arguments for other programs that have the name of one of leeward's flags, by the end of
 /// the file's path.

@@ -81,7 +81,7 @@ fn may_import(importer: &str, imported: &str) -> bool {
         ],
         "git" => &["kustomize", "net", "system"],
         "kubernetes" => &["errors", "net", "threads"],
-        "forge" => &["net"],
+        "forge" => &["impl_as_str", "net"],
         "s3" => &["integrity", "kubernetes", "net", "threads"],
         "builder" => &["discovery", "errors", "kustomize", "system"],
         "cli" => &[

@@ -55,8 +55,8 @@ impl IndexedTree<'_> {
         })
     }
 
-    /// Returns the result of [`Self::deployed_roots`], and the paths of the roots that contain a
-    /// cluster.
+    /// Returns every root that a controller deploys or that contains a cluster, and the paths of the
+    /// latter. Unreadable roots are included, so that they do not look deleted.
     pub(super) fn select_deployed_roots(&self) -> anyhow::Result<(Vec<Root>, BTreeSet<RepoPath>)> {
         let mut selection = RootSelection::for_clusters(self, UnreadableRoots::Keep)?;
         let with_cluster = selection.roots.keys().cloned().collect();

@@ -491,7 +491,8 @@ mod tests {
             (200, "U:41-50"),
         ];
         let with = |version| {
-            let recoverer = Recoverer::of_version(Version::parse(version).unwrap());
+            let recoverer =
+                Version::parse(version).map_or(Recoverer::Unknown, Recoverer::of_version);
             compare(recoverer, "U:1-15", &binlogs)
         };
 

@@ -11,7 +11,7 @@
 //! | effective | live object | live object after the controller has applied the head commit |
 //!
 //! This module does no I/O: callers pass the cluster's state as [`crate::model::live::LiveData`].
-//! Secrets in the results are redacted. The entry point is [`preview`].
+//! Secrets in the results are redacted. The entry point is [`preview_root`].
 
 mod api_server;
 mod argocd;

@@ -21,7 +21,7 @@ use crate::model::live::{LiveData, ReadResult, RequestError};
 use crate::model::object::{Object, ObjectId};
 use crate::suggestion::SuggestedCommand;
 
-/// Previews each object of a single root on its own. Unlike [`preview`], this keeps the drift even
+/// Previews each object of a single root on its own. Unlike [`preview_root`], this keeps the drift even
 /// if the controller follows a tag, a commit or another branch than the target of the merge.
 pub(crate) fn preview_each_object(
     root_change: &RootChange,

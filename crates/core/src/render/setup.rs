@@ -90,8 +90,9 @@ pub struct CronJob<'a> {
     pub sites: &'a [(&'a str, String)],
 }
 
-/// Like [`render_config`], with a buffer for each cluster whose id is in `buffers`.
-pub fn render_config_with_buffers(
+/// Renders the draft of `leeward.yaml`, whose target is commented out. Each cluster whose id is in
+/// `buffers` gets a buffer.
+pub fn render_config(
     forge: Option<ForgeName>,
     reads_outside_files: bool,
     choices: &[ContextChoice],
@@ -139,8 +140,8 @@ pub fn add_declarations(config: &[u8], declarations: &[Declaration]) -> Result<V
     })
 }
 
-/// Like [`render_pipeline`], with a chosen schedule.
-pub fn render_scheduled_pipeline(
+/// Renders the file with the jobs and, for GitLab, an entry file that includes it.
+pub fn render_pipeline(
     pipeline: &Pipeline<'_>,
     schedule: AdvanceSchedule,
 ) -> anyhow::Result<Vec<NewFile>> {
@@ -181,9 +182,11 @@ pub fn render_scheduled_pipeline(
     })
 }
 
-/// Like [`render_cronjob`], with a chosen schedule and the base URL of the forge.
+/// Renders a Kustomize base with the `CronJob`, and an overlay for each site. Also returns the
+/// folders of the overlays, in the order of the sites.
+///
 /// `has_pull_secret` makes the pods pull the image with the forge's token.
-pub fn render_scheduled_cronjob(
+pub fn render_cronjob(
     cronjob: &CronJob<'_>,
     set: CronJobSet,
     schedule: AdvanceSchedule,

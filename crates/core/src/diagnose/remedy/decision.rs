@@ -85,7 +85,7 @@ pub struct Intent {
     pub is_target_test: bool,
 }
 
-/// The result of [`decide`].
+/// The result of [`decide_remedy`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Decision {
     pub remedy: Remedy,
