@@ -111,32 +111,10 @@ pub(crate) const GROUPS: &[Group] = &[
 ];
 
 /// The main stories, which `.ci/run` runs. Every further component adds minutes to a first run, so
-/// these use only Kubernetes, the operator, Flux, Gitea, MinIO, MySQL and prebuilt programs.
+/// these use only Kubernetes, the operator, Flux and prebuilt programs.
+///
+/// `.ci/run` gives them the packaged MinIO, so they must not depend on key policies or a full disk.
 const CI_TESTS: &[RealTest] = &[
-    test!(
-        smoke::api_server_accepts_the_crds_and_a_cluster,
-        [KUBERNETES, OPERATOR_CRDS]
-    ),
-    test!(
-        smoke::api_server_serves_a_watch_without_a_resource_version,
-        [KUBERNETES]
-    ),
-    test!(
-        smoke::controller_manager_finishes_deleting_a_namespace,
-        [KUBERNETES, CONTROLLER_MANAGER]
-    ),
-    test!(
-        smoke::gitea_accepts_a_push_and_merges_a_pull_request,
-        [GITEA]
-    ),
-    test!(
-        smoke::minio_enforces_policies_and_keeps_objects_across_a_restart,
-        [MINIO]
-    ),
-    test!(
-        smoke::minio_rejects_writes_without_quorum_or_space,
-        [MINIO, MOUNTS]
-    ),
     test!(
         restore::failover::restores_every_row_after_failover_and_failback,
         [OPERATOR, FLUX, MINIO, MYSQL]
@@ -146,22 +124,9 @@ const CI_TESTS: &[RealTest] = &[
         [OPERATOR, FLUX, MINIO, MYSQL]
     ),
     test!(
-        keys::replaces_a_key_and_revokes_it_once_no_secret_has_it,
-        [KUBERNETES, MINIO, OPERATOR_CRDS]
-    ),
-    test!(
         advance::drives_an_outage_to_cleanup_with_flux,
         [OPERATOR, FLUX, MINIO, RCLONE]
     ),
-    test!(
-        remote_bases::build_as_in_kustomize_and_fail_over_through_flux,
-        [KUBERNETES, OPERATOR_CRDS, FLUX, KUSTOMIZE]
-    ),
-    test!(
-        check::metrics::pass_promtool_and_fire_the_alerts,
-        [PROMTOOL, KUSTOMIZE]
-    ),
-    test!(generated_files::pass_their_linters, [LINTERS, KUSTOMIZE]),
     test!(
         helm_charts::a_local_chart_is_rendered_as_by_kustomize,
         [HELM_CHARTS]
@@ -169,10 +134,6 @@ const CI_TESTS: &[RealTest] = &[
     test!(
         helm_charts::an_overlay_beside_a_chart_changes_only_the_cluster,
         [HELM_CHARTS]
-    ),
-    test!(
-        check::hints::a_followed_hint_leaves_a_valid_cluster,
-        [KUBERNETES, OPERATOR_CRDS]
     ),
     test!(helm_charts::unsafe_fields_do_not_reach_helm, [HELM_CHARTS]),
     test!(
@@ -183,15 +144,7 @@ const CI_TESTS: &[RealTest] = &[
         storage::access::recommends_rotation_for_a_rejected_key,
         [MINIO]
     ),
-    test!(
-        storage::space::write_probe_detects_a_full_disk,
-        [MINIO, MOUNTS]
-    ),
     test!(backups::the_manual_recovers_a_deleted_backup, [MINIO]),
-    test!(
-        diagnose_cluster::finds_the_cause_in_the_logs_of_failed_pods,
-        [OPERATOR]
-    ),
     test!(
         preview::secrets::no_output_shows_a_secret_in_any_form,
         [KUBERNETES, OPERATOR_CRDS]
@@ -382,6 +335,19 @@ const AUTOMATION_TESTS: &[RealTest] = &[
         advance::inside_site::five_commands_set_up_a_cronjob_that_fails_over_and_back,
         [OPERATOR, FLUX, MINIO, MOUNTS]
     ),
+    test!(
+        smoke::gitea_accepts_a_push_and_merges_a_pull_request,
+        [GITEA]
+    ),
+    test!(
+        check::metrics::pass_promtool_and_fire_the_alerts,
+        [PROMTOOL, KUSTOMIZE]
+    ),
+    test!(generated_files::pass_their_linters, [LINTERS, KUSTOMIZE]),
+    test!(
+        check::hints::a_followed_hint_leaves_a_valid_cluster,
+        [KUBERNETES, OPERATOR_CRDS]
+    ),
 ];
 
 /// Drills that fail, are interrupted, or run during an incident.
@@ -517,6 +483,10 @@ const INCIDENTS_TESTS: &[RealTest] = &[
         argocd_recovery::completes_a_failover_with_argo_cd,
         [OPERATOR, ARGO_CD, MINIO]
     ),
+    test!(
+        remote_bases::build_as_in_kustomize_and_fail_over_through_flux,
+        [KUBERNETES, OPERATOR_CRDS, FLUX, KUSTOMIZE]
+    ),
 ];
 
 /// Settings, backups and Restores that fail in the operator.
@@ -593,6 +563,22 @@ const OPERATOR_TESTS: &[RealTest] = &[
     test!(
         verify_failures::survives_a_restart_of_the_api_server,
         [OPERATOR, FLUX, MINIO]
+    ),
+    test!(
+        smoke::api_server_accepts_the_crds_and_a_cluster,
+        [KUBERNETES, OPERATOR_CRDS]
+    ),
+    test!(
+        smoke::api_server_serves_a_watch_without_a_resource_version,
+        [KUBERNETES]
+    ),
+    test!(
+        smoke::controller_manager_finishes_deleting_a_namespace,
+        [KUBERNETES, CONTROLLER_MANAGER]
+    ),
+    test!(
+        diagnose_cluster::finds_the_cause_in_the_logs_of_failed_pods,
+        [OPERATOR]
     ),
 ];
 
@@ -896,6 +882,22 @@ const STORAGES_TESTS: &[RealTest] = &[
     test!(
         backups::finds_damage_and_raises_no_false_alarm,
         [MINIO, VERSITYGW]
+    ),
+    test!(
+        smoke::minio_enforces_policies_and_keeps_objects_across_a_restart,
+        [MINIO]
+    ),
+    test!(
+        smoke::minio_rejects_writes_without_quorum_or_space,
+        [MINIO, MOUNTS]
+    ),
+    test!(
+        keys::replaces_a_key_and_revokes_it_once_no_secret_has_it,
+        [KUBERNETES, MINIO, OPERATOR_CRDS]
+    ),
+    test!(
+        storage::space::write_probe_detects_a_full_disk,
+        [MINIO, MOUNTS]
     ),
 ];
 

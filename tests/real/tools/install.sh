@@ -34,7 +34,6 @@ case $name in
 esac
 
 # The versions are fixed, so that a new package cannot change a test result.
-# MinIO is not listed: its package (2025-01-20) treats key policies and a full disk differently from the pinned version.
 # etcd is not listed: with its package (3.4.16), the API server rejects watches that have no resource version.
 case $name in
     kube-apiserver | kube-controller-manager | kube-scheduler | kubelet | kube-proxy) package=kubernetes-server=1.34.3 ;;
@@ -61,6 +60,11 @@ case $name in
     mysql-8.4) package=mysql-client=8.4.2 name=mysql ;;
     *) package='' ;;
 esac
+
+# MinIO's package is older than the pinned version, and treats key policies and a full disk differently.
+if [ "$name" = minio ] && [ "${LEEWARD_TESTBED_MINIO-}" = packaged ]; then
+    package=minio-server=2025.01.20.14.49.07
+fi
 
 case $name in
     # These have no pinned build.
