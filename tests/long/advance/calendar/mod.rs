@@ -32,10 +32,10 @@ use crate::support::repo::{env_number, env_var};
 /// A longer run starts again with the next seed after this time.
 const DAYS_PER_SEED: i64 = 90;
 
-/// The scenes for the seeds 0 to 2: binlogs beside the backups, no binlogs, and binlogs on their own server.
-/// The operator of the last one runs in another time zone.
-const SAMPLE: [&[Scene]; 3] = [
-    &[
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn scenes_with_binlogs_beside_the_backups_break_no_rule() {
+    let scenes = [
         Scene::Restart,
         Scene::Upgrade,
         Scene::Restore,
@@ -45,8 +45,14 @@ const SAMPLE: [&[Scene]; 3] = [
         Scene::NewCluster,
         Scene::NewAddress,
         Scene::FailedReplay,
-    ],
-    &[
+    ];
+    assert_no_violation(&play_scenes(0, &scenes));
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn scenes_without_binlogs_break_no_rule() {
+    let scenes = [
         Scene::SlowFlux,
         Scene::DeadForge,
         Scene::ExpiredToken,
@@ -58,25 +64,23 @@ const SAMPLE: [&[Scene]; 3] = [
         Scene::OutageAfterRestart,
         Scene::DeadOperator,
         Scene::UnreadableBackup,
-    ],
-    &[
+    ];
+    assert_no_violation(&play_scenes(1, &scenes));
+}
+
+/// The operator of this seed also runs in another time zone.
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn scenes_with_binlogs_on_their_own_server_break_no_rule() {
+    let scenes = [
         Scene::DeadBinlogServer,
         Scene::OutageWithSlowBackups,
         Scene::StalledFlux,
         Scene::UnmergedFailover,
         Scene::MissedOffsiteRun,
         Scene::QueuedBackup,
-    ],
-];
-
-#[test_with::executable(kustomize || kubectl)]
-#[test]
-fn a_sample_of_scenes_breaks_no_rule() {
-    let mut total = Score::default();
-    for (seed, scenes) in (0..).zip(SAMPLE) {
-        total.add(play_scenes(seed, scenes));
-    }
-    assert_no_violation(&total);
+    ];
+    assert_no_violation(&play_scenes(2, &scenes));
 }
 
 /// The restore holds up the other clusters, and makes the GTID cache stale. The job of this seed may
