@@ -19,25 +19,6 @@ fn after_test_at_home() -> World {
 
 #[test_with::executable(kustomize || kubectl)]
 #[test]
-fn rare_runs_need_three_probes_in_a_row() {
-    let mut world = after_test_at_home();
-
-    for (is_down, reason) in [
-        (false, "stabilizing"),
-        (false, "stabilizing"),
-        (true, "original-storage"),
-        (false, "stabilizing"),
-        (false, "stabilizing"),
-        (false, "approval"),
-    ] {
-        world.pass_minutes(120);
-        world.old.set_down(is_down);
-        world.advance().assert_reasons([reason; 2]);
-    }
-}
-
-#[test_with::executable(kustomize || kubectl)]
-#[test]
 fn a_burst_of_runs_counts_as_one_probe_and_writes_once() {
     let mut world = after_test_at_home();
     world.pass_minutes(120);
@@ -53,23 +34,6 @@ fn a_burst_of_runs_counts_as_one_probe_and_writes_once() {
 
     assert_eq!(count_writes(&world), writes + 1);
     assert_eq!(world.contents(), contents);
-}
-
-#[test_with::executable(kustomize || kubectl)]
-#[test]
-fn invalid_and_future_times_are_not_probes() {
-    let mut world = after_test_at_home();
-    world.pass_minutes(120);
-    for mut backup in world.sites[0].test_backups() {
-        backup["metadata"]["annotations"]["leeward/storage-passed-at"] =
-            "soon,2030-01-01T00:00:00Z,2031-01-01T00:00:00Z,2032-01-01T00:00:00Z".into();
-        world.sites[0].api.put(backup);
-    }
-
-    for reason in ["stabilizing", "stabilizing", "approval"] {
-        world.advance().assert_reasons([reason; 2]);
-        world.pass_minutes(20);
-    }
 }
 
 #[test_with::executable(kustomize || kubectl)]

@@ -31,9 +31,6 @@ fn only_a_stored_token_that_expires_soon_fails_the_check() {
     for (user, is_due) in [
         (json!({"token": expiring}), true),
         (json!({"token": token(90 * 24, 15 * 24, "secret")}), false),
-        (json!({"token": token(7 * 24, 3 * 24, "secret")}), false),
-        (json!({"token": token(7 * 24, 2 * 24, "secret")}), true),
-        (json!({"token": token(12, 1, "secret")}), false),
         (json!({"token": token(90 * 24, 1, "pod")}), false),
         (json!({"tokenFile": repo.temp_dir().join("token")}), false),
         (json!({"exec": plugin}), false),

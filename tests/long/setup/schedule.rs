@@ -33,9 +33,6 @@ fn each_forge_gets_its_schedule_and_its_cost() {
     // The host, the flags, the cron expression, the delivered interval and the cost.
     let cases = "\
         github.com  | github                | 7 * * * *    | 60m   | 750 CI minutes a month, of the free plan's 2000
-        github.com  | github --interval 5m  | */5 * * * *  | 5m    | 8670 CI minutes a month, which exceeds
-        git.example | github                | */10 * * * * | 10m   | 4350 CI minutes a month on your own runners
-        gitlab.com  | gitlab                | 7 */4 * * *  | 240m  | 210 CI minutes a month, of the free plan's 400
         gitlab.com  | gitlab --interval 15m | */15 * * * * | 60m   | up to 2910 CI minutes a month, which exceeds
         git.example | gitlab --interval 15m | */15 * * * * | 20m   | only every ten minutes
         git.example | gitea --interval 24h  | 7 6 * * *    | 1440m | 60 CI minutes a month on your own runners";
@@ -126,23 +123,14 @@ fn names_what_the_token_needs_to_pull_from_the_registry_of_the_forge() {
 
 #[test]
 fn a_bad_interval_writes_nothing_and_its_hint_works() {
-    for (text, nearest) in [
-        ("25m", "20m"),
-        ("0m", "5m"),
-        ("7h", "6h"),
-        ("15", "15m"),
-        ("4000000000d", "24h"),
-        ("*/5 * * * *", "1h"),
-    ] {
-        let repo = repo_on("github.com");
+    let repo = repo_on("github.com");
 
-        let run = repo.leeward(&["init", "--ci", "github", "--interval", text]);
+    let run = repo.leeward(&["init", "--ci", "github", "--interval", "25m"]);
 
-        let hint = format!("--interval {nearest}");
-        assert!(run.code == USAGE && run.stderr.contains(&hint), "{run:?}");
-        assert_eq!(repo.git(&["status", "--porcelain"]), "");
-        init(&repo, &format!("--ci github {hint}"));
-    }
+    let hint = "--interval 20m";
+    assert!(run.code == USAGE && run.stderr.contains(hint), "{run:?}");
+    assert_eq!(repo.git(&["status", "--porcelain"]), "");
+    init(&repo, &format!("--ci github {hint}"));
 
     let run = repo_on("github.com").leeward(&["init", "--interval", "1h"]);
     assert!(
@@ -228,9 +216,7 @@ fn cronjobs_replace_every_scheduled_pipeline() {
 fn warns_of_a_schedule_that_the_forge_would_not_read() {
     for (flags, is_ignored) in [
         ("--ci github --base origin/production", true),
-        ("--ci gitea --base origin/production", true),
         ("--ci github --base origin/main", false),
-        ("--ci gitlab --base origin/production", false),
         (
             "--ci github --base origin/production --cronjob leeward:1",
             false,

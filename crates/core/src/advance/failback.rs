@@ -205,3 +205,97 @@ impl<'a> OriginalStorage<'a> {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::model::observed::STORAGE_PASSED_ANNOTATION;
+    use crate::suggestion::Subcommand;
+
+    const BACKUP_END: Timestamp = Timestamp::constant(1_795_341_600, 0);
+
+    fn minute(count: i64) -> Timestamp {
+        BACKUP_END + SignedDuration::from_mins(count)
+    }
+
+    /// Returns the first good backup on the original storage, with this record of passed probes.
+    fn good_backup(passed_at: &str) -> BackupObject {
+        BackupObject::from_value(&json!({
+            "metadata": {
+                "name": "test",
+                "creationTimestamp": minute(-5),
+                "annotations": {STORAGE_PASSED_ANNOTATION: passed_at},
+            },
+            "spec": {"storageName": "old"},
+            "status": {"state": "Succeeded", "completed": BACKUP_END},
+        }))
+    }
+
+    /// Plays a run whose probe passes, and records that on `backup`. Returns whether the run proposes
+    /// the failback.
+    fn pass_probe(backup: &mut BackupObject, now: Timestamp) -> bool {
+        let storage = OriginalStorage {
+            storages: &["old".to_owned()],
+            left_at: Some(minute(-600)),
+            watched_since: Some(minute(-500)),
+            change_digest: "digest",
+            backups: std::slice::from_ref(backup),
+            stable_period: DEFAULT_STABLE_PERIOD,
+            test_backup: &SuggestedCommand::leeward(Subcommand::Verify),
+        };
+        let step = storage.decide_with_probes(now);
+        if let Some(times) = storage.probes_to_record(now) {
+            backup.storage_passed_at = times;
+        }
+
+        match step {
+            FailbackStep::Propose(_) => true,
+            FailbackStep::Stay(progress) if progress.reason == Reason::Stabilizing => false,
+            step => panic!("{step:?}"),
+        }
+    }
+
+    /// Returns the first of these minutes at which a run proposes the failback.
+    fn first_proposal(backup: &mut BackupObject, runs: &[i64]) -> Option<i64> {
+        runs.iter()
+            .copied()
+            .find(|&run| pass_probe(backup, minute(run)))
+    }
+
+    #[test]
+    fn frequent_runs_wait_for_the_stable_period() {
+        let runs = [1, 20, 40, 59, 60, 61];
+        assert_eq!(first_proposal(&mut good_backup(""), &runs), Some(60));
+    }
+
+    #[test]
+    fn rare_runs_need_three_probes() {
+        let runs = [120, 240, 360, 480];
+        assert_eq!(first_proposal(&mut good_backup(""), &runs), Some(360));
+    }
+
+    #[test]
+    fn a_failed_probe_restarts_the_count() {
+        let mut backup = good_backup("");
+        assert_eq!(first_proposal(&mut backup, &[120, 240]), None);
+
+        backup.storage_failed_at = Some(minute(360));
+
+        assert_eq!(first_proposal(&mut backup, &[480, 600, 720]), Some(720));
+    }
+
+    #[test]
+    fn a_burst_of_runs_counts_as_one_probe() {
+        let runs = [120, 121, 134, 135, 149, 150];
+        assert_eq!(first_proposal(&mut good_backup(""), &runs), Some(150));
+    }
+
+    #[test]
+    fn invalid_and_future_times_are_not_probes() {
+        let mut backup =
+            good_backup("soon,2030-01-01T00:00:00Z,2031-01-01T00:00:00Z,2032-01-01T00:00:00Z");
+        assert_eq!(first_proposal(&mut backup, &[120, 140, 160]), Some(160));
+    }
+}

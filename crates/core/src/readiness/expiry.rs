@@ -189,6 +189,24 @@ mod tests {
     }
 
     #[test]
+    fn the_notice_for_a_token_depends_on_its_lifetime() {
+        for (lifetime, days_left, expected) in [
+            (90, 15, Some(Ready)),
+            (90, 14, Some(NotReady)),
+            (7, 3, Some(Ready)),
+            (7, 2, Some(NotReady)),
+            (1, 0, None),
+        ] {
+            let validity = ValidityPeriod {
+                from: in_days(days_left - lifetime),
+                until: in_days(days_left),
+            };
+            let state = check_site_token(validity, NOW).map(|result| result.state);
+            assert_eq!(state, expected, "{days_left} of {lifetime} days");
+        }
+    }
+
+    #[test]
     fn the_server_outranks_the_date_in_git() {
         let outdated = Some(jiff::civil::date(2020, 1, 1));
         for (reported, declared, expected) in [

@@ -170,3 +170,49 @@ impl AdvanceSchedule {
         DAYS_PER_MONTH * (DAY / self.interval.minutes + 1)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::CiSystem::{GitHub, GitLab, Gitea};
+    use super::*;
+
+    #[test]
+    fn the_hint_for_a_bad_interval_is_the_nearest_valid_one() {
+        for (text, nearest) in [
+            ("25m", "20m"),
+            ("0m", "5m"),
+            ("7h", "6h"),
+            ("15", "15m"),
+            ("4000000000d", "24h"),
+            ("*/5 * * * *", "1h"),
+        ] {
+            let hint = Interval::parse(text).unwrap_err().hint;
+
+            assert_eq!(hint, Some(Hint::flag(Flag::INTERVAL, nearest)), "{text}");
+            assert_eq!(Interval::parse(nearest).unwrap().to_string(), nearest);
+        }
+    }
+
+    #[test]
+    fn each_forge_gets_its_schedule_and_its_cost() {
+        for (system, host, requested, cron, delivered_minutes, jobs) in [
+            (GitHub, "github.com", None, "7 * * * *", 60, 750),
+            (GitHub, "github.com", Some("5m"), "*/5 * * * *", 5, 8670),
+            (GitHub, "git.example", None, "*/10 * * * *", 10, 4350),
+            (GitLab, "gitlab.com", None, "7 */4 * * *", 240, 210),
+            (GitLab, "gitlab.com", Some("15m"), "*/15 * * * *", 60, 2910),
+            (GitLab, "git.example", Some("15m"), "*/15 * * * *", 20, 2910),
+            (Gitea, "git.example", Some("24h"), "7 6 * * *", 1440, 60),
+        ] {
+            let scheduler = Scheduler::for_pipeline(system, Some(host));
+            let interval = requested.map(|text| Interval::parse(text).unwrap());
+
+            let schedule = AdvanceSchedule::new(scheduler, interval);
+
+            let context = format!("{schedule:?}");
+            assert_eq!(schedule.interval.to_cron(), cron, "{context}");
+            assert_eq!(schedule.delivered_minutes(), delivered_minutes, "{context}");
+            assert_eq!(schedule.jobs_per_month(), jobs, "{context}");
+        }
+    }
+}

@@ -109,3 +109,26 @@ pub fn warn_ignored_schedule(
     );
     Some(Finding::warn(ids::SCHEDULE_IGNORED, message))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_gitlab_schedules_a_branch_other_than_the_default() {
+        for (system, default_branch, is_ignored) in [
+            (CiSystem::GitHub, Some("production"), false),
+            (CiSystem::GitHub, Some("main"), true),
+            (CiSystem::GitHub, None, true),
+            (CiSystem::Gitea, Some("main"), true),
+            (CiSystem::GitLab, Some("main"), false),
+        ] {
+            let warning = warn_ignored_schedule(system, "production", default_branch);
+            assert_eq!(
+                warning.is_some(),
+                is_ignored,
+                "{system:?} {default_branch:?}"
+            );
+        }
+    }
+}
