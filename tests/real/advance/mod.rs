@@ -62,8 +62,9 @@ fn drive(mut env: TwoSiteEnv<'_>) {
     );
     env.storage_b.restart().unwrap();
 
-    advance_to_cleanup(&mut env, "after", |_| {});
-    assert_eq!(env.storage_b.objects(sites::BUCKET, "").unwrap(), []);
+    let findings = advance_to_cleanup(&mut env, "after", |_| {});
+    let left_on_b = env.storage_b.objects(sites::BUCKET, "").unwrap();
+    assert_eq!(left_on_b, [], "{findings:#?}");
 
     let objects_after = env.storage_a.objects(sites::BUCKET, "").unwrap();
     for object in &objects_before {
