@@ -36,7 +36,7 @@ pub(super) fn run(
         failure,
         notes,
     } = withdraw(&request)?;
-    if let Some(next) = report.next.as_mut().filter(|_| format.is_text()) {
+    if let Some(next) = &mut report.next {
         if let Hint::Command(command) = next
             && command.is_leeward(Subcommand::Plan)
             && !session.has_targets()

@@ -206,6 +206,26 @@ fn a_checked_out_proposal_does_not_count_as_merged_without_a_remote() {
 }
 
 #[test]
+fn without_a_target_the_next_plan_asks_for_a_bucket_in_each_format() {
+    let repo = TestRepo::gitops();
+    repo.git(&["rm", "-q", "leeward.yaml"]);
+    repo.commit("Remove the targets");
+    let withdraw_buffer = |format| {
+        let propose = "propose --storage minio-a --action buffer --size 1Gi --incident full";
+        let args: Vec<&str> = propose.split(' ').collect();
+        repo.leeward(&args).success();
+        repo.leeward(&["withdraw", "full", "--format", format])
+    };
+
+    let text = withdraw_buffer("text").stdout;
+    let report = withdraw_buffer("json").json();
+
+    let next = report["next"].as_str().unwrap();
+    assert!(next.contains("--bucket BUCKET"), "{next}");
+    assert!(text.ends_with(&format!("Next: {next}\n")), "{text}");
+}
+
+#[test]
 fn a_mistyped_incident_lists_the_open_proposals() {
     let repo = TestRepo::gitops();
     assert_eq!(propose(&repo, &[]).code, 0);
