@@ -6,7 +6,7 @@ use std::io::{Read, Write as _};
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
-use leeward_core::diagnose::{ContainerLogId, Log, Observed, is_probe, scan_probe};
+use leeward_core::diagnose::{ContainerLogId, EncodingCheck, Log, Observed, is_probe, scan_probe};
 use leeward_core::failure::refused;
 use leeward_core::model::probe::ProbeLog;
 use leeward_core::next_step::diagnose::diagnose_output_of;
@@ -152,7 +152,12 @@ impl LogInput {
             sink = sink.with_paste_cleanup();
         }
 
+        let mut encoding = EncodingCheck::default();
         self.read(|block| {
+            // The logs of a bundle have to open as they were saved.
+            if self.is_from_user {
+                encoding.check(block)?;
+            }
             sink.feed(block);
             Ok(())
         })?;

@@ -167,6 +167,7 @@ fn a_log_without_a_known_error_exits_with_4() {
 fn a_missing_compressed_or_unreadable_log_is_refused() {
     let repo = repo_with_log("x");
     std::fs::write(repo.path().join("pod.log.gz"), [0x1f, 0x8b, 8, 0]).unwrap();
+    std::fs::write(repo.path().join("wide.log"), b"x\0".repeat(8)).unwrap();
     std::fs::create_dir(repo.path().join("logs")).unwrap();
     for (file, expected) in [
         (
@@ -180,6 +181,10 @@ fn a_missing_compressed_or_unreadable_log_is_refused() {
         (
             "pod.log.gz",
             "error: failed to read log `pod.log.gz`\ncaused by: it is compressed\nhint: gzip -dc pod.log.gz | leeward diagnose --log -\n",
+        ),
+        (
+            "wide.log",
+            "error: failed to read log `wide.log`\ncaused by: it has text in UTF-16, but does not start with a byte order mark\nhint: convert the whole log to UTF-8\n",
         ),
     ] {
         let run = repo.leeward(&["diagnose", "--log", file]);

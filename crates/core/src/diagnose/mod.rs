@@ -62,6 +62,7 @@ pub use settings::settings_evidence::{
 pub use settings::storage_settings::{StorageSettings, is_same_server};
 pub(crate) use settings::worked_before::WorkedBefore;
 pub use settings::worked_before::{TrackRecord, needs_git_history};
+pub use text::encoding_check::EncodingCheck;
 pub use text::masker::Masker;
 pub(crate) use weigh::suspect::Citation;
 pub use weigh::suspect::Suspect;
