@@ -83,6 +83,28 @@ fn each_cluster_gets_a_row_and_the_deletions_need_a_check() {
 }
 
 #[test]
+fn nothing_is_deleted_during_a_restore() {
+    let (live, _) = after_move();
+    let _store = add_complete_backup(&live, "d22");
+    live.apis[1].put(json!({
+        "apiVersion": "pxc.percona.com/v1",
+        "kind": "PerconaXtraDBClusterRestore",
+        "metadata": {"name": "r1", "namespace": "shop"},
+        "spec": {"pxcCluster": "db", "backupName": "d20"},
+        "status": {"state": "Restoring"},
+    }));
+
+    let script = live
+        .run(&format!("{PRINT_SCRIPT} all --storage old"))
+        .stdout;
+
+    assert!(
+        script.contains("Restore `r1`") && !script.contains("delete_"),
+        "{script}"
+    );
+}
+
+#[test]
 fn a_refused_cleanup_prints_the_commands_that_unblock_it() {
     let (live, _) = after_move();
     let mut manifest = live.cluster.clone();

@@ -38,6 +38,16 @@ fn only_the_flag_makes_a_risk_fail_the_step() {
 }
 
 #[test]
+fn a_risk_also_fails_a_preview_against_the_live_clusters() {
+    let live = LiveSites::start("http://127.0.0.1:1");
+    live.sites.edit(MANIFEST, "keep: 3", "keep: 2");
+    let exit_code = |flags| preview(&live.sites.repo, flags).code;
+
+    assert_eq!(exit_code(&["--controller=flux"]), FOUND);
+    assert_eq!(exit_code(&["--controller=flux", "--fail-on-risk"]), REFUSED);
+}
+
+#[test]
 fn a_comment_has_the_warnings_above_a_part_for_each_owner() {
     let sites = separate_clusters();
     let repo = &sites.repo;
