@@ -14,9 +14,11 @@ use crate::failure::{Failure, refused};
 static UTF_16_TEXT: LazyLock<Regex> =
     LazyLock::new(|| Regex::new(r"(?:[ -~]\x00){8}").expect("the pattern is valid"));
 
-/// Matches the end of a line of ASCII text in UTF-8. In UTF-16, a line break has a NUL beside it.
-static UTF_8_LINE: LazyLock<Regex> =
-    LazyLock::new(|| Regex::new(r"(?-u)[ -~]{8}\r?\n(?:[^\x00]|$)").expect("the pattern is valid"));
+/// Matches ASCII text in UTF-8: the end of a line, or a longer run of characters. In UTF-16, a line
+/// break has a NUL beside it, and every second byte of Japanese kana is the digit zero.
+static UTF_8_TEXT: LazyLock<Regex> = LazyLock::new(|| {
+    Regex::new(r"(?-u)[ -~]{8}\r?(?:\n[^\x00]|\n?$)|[ -~&&[^0]]{16}").expect("the pattern is valid")
+});
 
 /// Checks the blocks of one log.
 #[derive(Default)]
@@ -33,7 +35,7 @@ impl EncodingCheck {
 
         let problem = if is_utf_8 && memchr(0, block).is_some() && UTF_16_TEXT.is_match(block) {
             "it has text in UTF-16, but does not start with a byte order mark"
-        } else if !is_utf_8 && UTF_8_LINE.is_match(block) {
+        } else if !is_utf_8 && UTF_8_TEXT.is_match(block) {
             "it starts in UTF-16, but continues in another encoding"
         } else {
             return Ok(());
@@ -63,7 +65,9 @@ mod tests {
             assert!(accepts(&[&mark, &utf_16, &utf_16]));
             assert!(!accepts(&[&utf_16]));
             assert!(!accepts(&[utf_8, &mark, &utf_16]));
-            assert!(!accepts(&[&mark, &utf_16, b"MYSQL_PWD=sesame\n"]));
+            for appended in ["PWD=sesame\n", "PWD=sesame", LINE] {
+                assert!(!accepts(&[&mark, &utf_16, appended.as_bytes()]));
+            }
         }
     }
 
