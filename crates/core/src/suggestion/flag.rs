@@ -112,6 +112,7 @@ flags! {
     LOCAL_ENDPOINT = "--local-endpoint",
     LOG = "--log",
     MANUAL = "--manual",
+    NO_PROBE = "--no-probe",
     NO_SIGN = "--no-sign",
     NO_VERIFY_TLS = "--no-verify-tls",
     OFFLINE = "--offline",

@@ -96,7 +96,8 @@ impl DiagnoseRun<'_> {
         step: &NextStep,
         cause: Cause,
     ) -> Option<SuggestedCommand> {
-        let command = match self.choose_source(step, cause)? {
+        let source = self.choose_source(step, cause)?;
+        let command = match source {
             Source::Cluster => self.read_cluster(),
             Source::ClusterWithSecrets => self.read_cluster().switch(Flag::READ_SECRETS),
             Source::Probe => self.diagnose_with(&match self.probe.url {
@@ -117,7 +118,13 @@ impl DiagnoseRun<'_> {
         let has_read_everything = self.has_read_cluster() && self.probe.has_keys && self.is_on_s3;
         let has_to_write = *step == NextStep::Collect(Check::WriteProbe)
             || (cause == Cause::CannotTell && has_read_everything);
-        Some(command.switch_if(Flag::WRITE_PROBE, has_to_write && !self.probe.writes))
+        let command = command.switch_if(Flag::WRITE_PROBE, has_to_write && !self.probe.writes);
+
+        // Only a probe can try a key or write.
+        if command.has_flag(Flag::PROBE) || source == Source::SameWithKeys || has_to_write {
+            return Some(command.without(&[Flag::NO_PROBE]));
+        }
+        Some(command)
     }
 
     fn diagnose_with(&self, source: &Arguments) -> SuggestedCommand {

@@ -5,7 +5,7 @@ use std::path::Path;
 use super::invocation;
 use crate::diagnose::{Cause, Check, NextStep};
 use crate::next_step::diagnose::{DiagnoseRun, ProbeChoices, Source};
-use crate::suggestion::Flag;
+use crate::suggestion::{Arguments, Flag};
 
 fn run_with_log() -> DiagnoseRun<'static> {
     DiagnoseRun {
@@ -61,6 +61,26 @@ fn a_write_probe_after_a_log_asks_for_keys() {
     let line = collect(&run_with_log(), Check::WriteProbe);
 
     assert!(line.ends_with("--credentials FILE --write-probe"), "{line}");
+}
+
+#[test]
+fn a_step_that_needs_a_probe_turns_probes_on_again() {
+    let cluster = ["shop/db".to_owned()];
+    for clusters in [&[][..], &cluster] {
+        let mut run = run_with_log();
+        run.clusters = clusters;
+        run.probe.is_enabled = false;
+        run.probe.flags = Arguments::new().switch(Flag::NO_PROBE);
+
+        for (check, keeps_flag) in [
+            (Check::ProbeWithKey, false),
+            (Check::WriteProbe, false),
+            (Check::Cluster, true),
+        ] {
+            let line = collect(&run, check);
+            assert_eq!(line.contains("--no-probe"), keeps_flag, "{line}");
+        }
+    }
 }
 
 #[test]
