@@ -184,7 +184,7 @@ fn a_missing_compressed_or_unreadable_log_is_refused() {
         ),
         (
             "wide.log",
-            "error: failed to read log `wide.log`\ncaused by: it has text in UTF-16, but does not start with a byte order mark\nhint: convert the whole log to UTF-8\n",
+            "error: failed to read log `wide.log`\ncaused by: it has text in UTF-16, but does not start with a byte order mark\nhint: convert the log to UTF-8; if it mixes encodings, convert each part separately\n",
         ),
     ] {
         let run = repo.leeward(&["diagnose", "--log", file]);

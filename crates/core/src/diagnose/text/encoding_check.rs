@@ -40,7 +40,10 @@ impl EncodingCheck {
         } else {
             return Ok(());
         };
-        Err(refused(problem).hint("convert the whole log to UTF-8"))
+
+        // A conversion of a whole mixed log would garble one part, and so hide its secrets from the mask.
+        let hint = "convert the log to UTF-8; if it mixes encodings, convert each part separately";
+        Err(refused(problem).hint(hint))
     }
 }
 
