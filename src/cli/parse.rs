@@ -12,7 +12,9 @@ use leeward_core::suggestion::{Arguments, Flag, placeholder};
 use super::flag_rules::{find_variable_to_ignore, list_missing_flags, missing_flag_error};
 use super::matches::{find_on_command_line, is_on_command_line, is_set, long_name};
 use super::settings::has_secrets_flag;
-use super::shared_variables::{ignore_values_of_other_commands, ignore_variable};
+use super::shared_variables::{
+    ignore_all_variables, ignore_values_of_other_commands, ignore_variable,
+};
 use super::{
     ApiServerArgs, CommandArgs, CommandLine, DiagnoseArgs, Format, PlanArgs, ProposeArgs,
     RecoveryArgs, TypedCommand, VerifySecretsArg, repair_rules,
@@ -79,7 +81,10 @@ impl CommandLine {
     }
 
     pub(super) fn parse_with(mut program: Command, args: &[OsString]) -> Result<Self, clap::Error> {
-        let all_matches = &program.clone().try_get_matches_from(args)?;
+        let all_matches = &program
+            .clone()
+            .try_get_matches_from(args)
+            .map_err(|error| name_variable(error, &program, args))?;
         let mut line =
             Self::from_arg_matches(all_matches).map_err(|error| error.format(&mut program))?;
         let Some((name, matches)) = all_matches.subcommand() else {
@@ -113,6 +118,40 @@ impl CommandLine {
         }
         Ok(line)
     }
+}
+
+/// Makes an error about the value of a variable name that variable. clap names its flag.
+fn name_variable(mut error: clap::Error, program: &Command, args: &[OsString]) -> clap::Error {
+    let is_about_value = |error: &clap::Error| {
+        matches!(
+            error.kind(),
+            ErrorKind::InvalidValue | ErrorKind::ValueValidation
+        )
+    };
+    let is_value_typed = || {
+        let result = ignore_all_variables(program.clone()).try_get_matches_from(args);
+        result.as_ref().is_err_and(is_about_value)
+    };
+
+    if is_about_value(&error)
+        && !is_value_typed()
+        && let Some(ContextValue::String(usage)) = error.get(ContextKind::InvalidArg)
+        && let Some(variable) = find_variable(program, usage)
+    {
+        error.insert(ContextKind::InvalidArg, ContextValue::String(variable));
+    }
+    error
+}
+
+/// Returns the variable of a flag, given its usage, such as `--timeout <DURATION>`.
+fn find_variable(program: &Command, usage: &str) -> Option<String> {
+    let name = usage.strip_prefix("--")?.split([' ', '[', '=']).next();
+    let flag = program
+        .get_subcommands()
+        .flat_map(Command::get_arguments)
+        .chain(program.get_arguments())
+        .find(|arg| arg.get_long() == name)?;
+    Some(flag.get_env()?.to_string_lossy().into_owned())
 }
 
 /// Adds the command that was probably meant to an error about a missing flag. clap does not print it.

@@ -18,6 +18,12 @@ pub(super) fn ignore_variable(arg: Arg) -> Arg {
     arg.env(Resettable::Reset)
 }
 
+pub(super) fn ignore_all_variables(program: Command) -> Command {
+    program
+        .mut_args(ignore_variable)
+        .mut_subcommands(|command| command.mut_args(ignore_variable))
+}
+
 /// Makes each command ignore the values that clap would reject, but that another command accepts.
 /// A value that no command accepts remains an error.
 pub(super) fn ignore_values_of_other_commands(mut program: Command) -> Command {

@@ -4,7 +4,7 @@ use clap::error::{ContextKind, ErrorKind};
 use clap::{Arg, ArgAction, Command, CommandFactory as _};
 use leeward_core::suggestion::{Subcommand, writing_flags};
 
-use super::shared_variables::ignore_variable;
+use super::shared_variables::ignore_all_variables;
 use super::{CommandArgs, CommandLine, repeat_flags};
 
 fn all_flags() -> Vec<Arg> {
@@ -81,9 +81,7 @@ fn every_flag_with_declared_side_effects_exists() {
 
 /// Parses `args` and ignores the environment.
 pub(super) fn parse_without_variables(args: &[&str]) -> Result<CommandLine, clap::Error> {
-    let program = CommandLine::command()
-        .mut_args(ignore_variable)
-        .mut_subcommands(|command| command.mut_args(ignore_variable));
+    let program = ignore_all_variables(CommandLine::command());
     CommandLine::parse_with(program, &args.iter().map(Into::into).collect::<Vec<_>>())
 }
 

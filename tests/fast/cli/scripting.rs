@@ -49,6 +49,30 @@ fn usage_errors_are_reported_as_json() {
 }
 
 #[test]
+fn an_invalid_value_names_the_flag_or_the_variable_that_has_it() {
+    let repo = TestRepo::gitops();
+    for (command, variable, value, source) in [
+        ("advance", "LEEWARD_DRY_RUN", "server", "LEEWARD_DRY_RUN"),
+        ("status", "LEEWARD_TIMEOUT", "0", "LEEWARD_TIMEOUT"),
+        ("status", "LEEWARD_FORMAT", "x", "LEEWARD_FORMAT"),
+        (
+            "status --timeout 0",
+            "LEEWARD_TIMEOUT",
+            "0",
+            "--timeout <DURATION>",
+        ),
+    ] {
+        let args: Vec<&str> = command.split(' ').collect();
+
+        let run = repo.leeward_with_env(&args, &[(variable, value)]);
+
+        assert_eq!(run.code, USAGE, "{run:?}");
+        let message = format!("invalid value '{value}' for '{source}'");
+        assert!(run.stderr.contains(&message), "{run:?}");
+    }
+}
+
+#[test]
 fn help_and_version_succeed_if_json_is_requested() {
     let repo = TestRepo::gitops();
     for args in [
