@@ -140,7 +140,7 @@ impl Site<'_> {
         Ok(PolledCluster {
             git: in_git,
             result,
-            read_at: self.timer.now(),
+            read_at: self.timer.report_time(),
             api_server: client.describe(),
             context: client.context().map(str::to_owned),
             access_flags: self.access.with_named_context().to_flags(),

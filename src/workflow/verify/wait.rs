@@ -40,6 +40,7 @@ pub(super) struct PollTimer {
     timeout: Duration,
     /// The number of pauses since the last change.
     pause_count: usize,
+    has_paused: bool,
     /// The time of the last poll without transient errors, or else of the API server's first
     /// response.
     last_contact: Option<Instant>,
@@ -52,12 +53,23 @@ impl PollTimer {
             started_at: now,
             timeout,
             pause_count: 0,
+            has_paused: false,
             last_contact: None,
         }
     }
 
     pub(super) fn now(&self) -> Timestamp {
         self.started_at + self.started.elapsed()
+    }
+
+    /// Returns the time that a verdict reports. For the first poll, that is the start of the run, so
+    /// that a run without a wait gives the same report on a slow machine.
+    pub(super) fn report_time(&self) -> Timestamp {
+        if self.has_paused {
+            self.now()
+        } else {
+            self.started_at
+        }
     }
 
     pub(super) fn poll_timeout(&self) -> Duration {
@@ -91,6 +103,7 @@ impl PollTimer {
 
         let pause = PAUSES.build().nth(self.pause_count)?;
         self.pause_count += 1;
+        self.has_paused = true;
         Some(pause.min(remaining))
     }
 
