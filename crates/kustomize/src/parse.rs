@@ -420,10 +420,10 @@ fn check_tag(tag: Option<Cow<'_, YamlTag>>, name: &str) -> Result<()> {
         ["tag:yaml.org,2002:", "!!"].contains(&tag.handle.as_str()) && tag.suffix == name
     };
     match tag {
-        Some(tag) if !is_known(&tag) => Err(unsupported(format!(
-            "the tag `{}{}`",
-            tag.handle, tag.suffix
-        ))),
+        // Do not quote the tag. It may be a password that starts with `!` and lacks its quotes.
+        Some(tag) if !is_known(&tag) => Err(unsupported(
+            "a YAML tag, such as an unquoted value that starts with `!`",
+        )),
         _ => Ok(()),
     }
 }

@@ -3,4 +3,5 @@
 mod case;
 mod masks;
 mod planted;
+mod sources;
 mod unknown_values;

@@ -15,6 +15,7 @@ use kube::{Client, Config};
 use leeward_core::failure::{external, refused};
 use leeward_core::model::port_forward::SiteAccess;
 use leeward_core::model::probe::ValidityPeriod;
+use leeward_core::redact::secret_filter;
 use leeward_core::suggestion::{Arguments, Flag, Hint, placeholder};
 use secrecy::ExposeSecret as _;
 use tokio::runtime::Runtime;
@@ -288,9 +289,11 @@ fn in_cluster_config() -> anyhow::Result<Config> {
         refused(format!("the pod's service account cannot be used: {error}"))
             .hint(Hint::flag(Flag::KUBECONFIG, placeholder("FILE")))
     };
-    Config::incluster()
+    let mut config = Config::incluster()
         .map_err(unusable_account)
-        .context("failed to use the service account of the pod")
+        .context("failed to use the service account of the pod")?;
+    normalize_token(&mut config)?;
+    Ok(config)
 }
 
 fn resolve_context(
@@ -337,7 +340,7 @@ fn resolve_context(
 }
 
 /// Trims the token, because `kube` cannot send a trailing newline, and rejects a token that would
-/// make `kube` panic.
+/// make `kube` panic. Also tells the filter about it.
 fn normalize_token(config: &mut Config) -> anyhow::Result<()> {
     let token = match (&config.auth_info.token, &config.auth_info.token_file) {
         (Some(token), _) => token.expose_secret().to_owned(),
@@ -345,6 +348,7 @@ fn normalize_token(config: &mut Config) -> anyhow::Result<()> {
             .map_err(|error| config_error::unreadable_file("tokenFile", Path::new(path), &error))?,
         (None, None) => return Ok(()),
     };
+    secret_filter().declare_token(token.trim());
     if token.trim() != token {
         config.auth_info.token = Some(token.trim().to_owned().into());
     }

@@ -1,6 +1,6 @@
 //! Describes a request for error messages, and limits what they may quote from its response.
 
-use leeward_core::redact::{Redactor, redact_quoted};
+use leeward_core::redact::{Redactor, redact_quoted, redact_tokens};
 
 const MAX_MESSAGE_CHARS: usize = 600;
 
@@ -36,7 +36,8 @@ impl RequestLabel {
 
     /// Redacts and shortens text from the response, for quoting it in an error.
     pub(super) fn sanitize(&self, text: &str) -> String {
+        // `kube` keeps the token of a credential plugin to itself, so only its form shows it.
         self.redactor
-            .redact_to_single_line(&redact_quoted(text), MAX_MESSAGE_CHARS)
+            .redact_to_single_line(&redact_tokens(&redact_quoted(text)), MAX_MESSAGE_CHARS)
     }
 }

@@ -12,7 +12,7 @@ use super::origins::Origins;
 use super::{FieldChange, ObjectPreview, SecretReading, phrases};
 use crate::model::finding::Finding;
 use crate::model::object::ObjectId;
-use crate::redact::{REDACTED, Redactor};
+use crate::redact::{REDACTED, Redactor, is_valid_secret_key};
 
 pub(crate) struct PreviewRedactor {
     redactor: Redactor,
@@ -92,11 +92,20 @@ impl PreviewRedactor {
             Value::Object(fields) => Value::Object(
                 fields
                     .iter()
-                    .map(|(key, value)| (key.clone(), self.redact_entirely(value)))
+                    .map(|(key, value)| (self.redact_key(key), self.redact_entirely(value)))
                     .collect(),
             ),
             Value::String(text) => self.placeholder(text).into(),
             Value::Number(number) => self.placeholder(&number.to_string()).into(),
+        }
+    }
+
+    /// Keeps the key of a Secret, unless it is a whole line that was meant to be `KEY=VALUE`.
+    fn redact_key(&self, key: &str) -> String {
+        if is_valid_secret_key(key) {
+            key.to_owned()
+        } else {
+            self.redactor.redact(key)
         }
     }
 

@@ -9,15 +9,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 
-use super::origin::{
-    Comparison, DeclaredCluster, LiveEvidence, Origin, list_fields, storage_settings, to_settings,
-};
-use super::source::{Applier, Source};
+use super::Redactor;
+use super::observation::Observation;
+use super::origin::{Comparison, DeclaredCluster, LiveEvidence, Origin, to_settings};
+use super::source::Source;
 use super::spellings::{Spellings, SpellingsBuilder};
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::cluster::Cluster;
 use crate::model::config::Config;
-use crate::model::object::{BACKUP_KIND, PXC_KIND};
 use crate::model::substitution::Substitution;
 use crate::model::target::Target;
 
@@ -30,6 +29,9 @@ pub struct SecretFilter {
     targets: Vec<Storage>,
     /// The settings that Git has for clusters outside all roots.
     other_settings: Vec<Value>,
+    /// The tokens with which leeward itself logs in. A gateway may repeat one in an error.
+    tokens: BTreeSet<String>,
+    token_redactor: Redactor,
     /// The contexts of port forwards.
     contexts: BTreeSet<String>,
     /// By the name and then the namespace of the cluster.
@@ -47,66 +49,6 @@ pub struct SecretFilter {
     pending: BTreeSet<Observation>,
     /// The source of each cluster that `builder` has, by its namespace and name.
     cluster_sources: BTreeMap<(String, String), Source>,
-}
-
-/// The settings of a live cluster, or those that one of its Backups has recorded.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
-struct Observation {
-    namespace: String,
-    cluster: String,
-    /// `None` for a Backup.
-    applier: Option<Applier>,
-    /// As JSON, which can be ordered.
-    settings: String,
-}
-
-impl Observation {
-    fn new(kind: &str, object: &Value) -> Option<Self> {
-        let spec = &object["spec"];
-        let (cluster, settings) = match kind {
-            PXC_KIND => (
-                &object["metadata"]["name"],
-                to_settings(&spec["backup"], &spec["pxc"]["image"]),
-            ),
-            BACKUP_KIND => {
-                let name = spec["storageName"].as_str().unwrap_or_default();
-                let status = &object["status"];
-                let kind = if status["azure"].is_object() {
-                    "azure"
-                } else {
-                    "s3"
-                };
-                let storage = json!({"type": kind, kind: status[kind]});
-                (&spec["pxcCluster"], storage_settings(name, &storage))
-            }
-            _ => return None,
-        };
-
-        let to_text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
-        Some(Self {
-            namespace: to_text(&object["metadata"]["namespace"]),
-            cluster: to_text(cluster),
-            applier: (kind == PXC_KIND).then(|| Applier::of(object)),
-            settings: settings.to_string(),
-        })
-    }
-
-    fn is_backup(&self) -> bool {
-        self.applier.is_none()
-    }
-
-    fn cluster_key(&self) -> (String, String) {
-        (self.namespace.clone(), self.cluster.clone())
-    }
-
-    fn parse_settings(&self) -> Value {
-        serde_json::from_str(&self.settings).unwrap_or_default()
-    }
-
-    fn values(&self) -> BTreeSet<String> {
-        let fields = list_fields(&self.parse_settings());
-        fields.into_iter().map(|(_, value)| value).collect()
-    }
 }
 
 impl SecretFilter {
@@ -214,6 +156,13 @@ impl SecretFilter {
         }
     }
 
+    /// Adds a token that leeward sends to an API server.
+    pub fn declare_token(&mut self, token: &str) {
+        if self.tokens.insert(token.to_owned()) {
+            self.token_redactor = Redactor::new(&self.tokens);
+        }
+    }
+
     /// Adds a kubeconfig context. A probe's log names it.
     pub fn declare_context(&mut self, name: &str) {
         if self.contexts.insert(name.to_owned()) {
@@ -238,12 +187,15 @@ impl SecretFilter {
         }
     }
 
-    /// Adds a live object of this `kind`. A Backup counts too, because it keeps the location that
-    /// its storage had.
+    /// Adds a live object of this `kind`. Backups, Restores and binlog collectors count too, because
+    /// they can have a location that the cluster does not.
     pub fn observe(&mut self, kind: &str, object: &Value) {
-        let Some(observation) = Observation::new(kind, object) else {
-            return;
-        };
+        for observation in Observation::list(kind, object) {
+            self.add_observation(observation);
+        }
+    }
+
+    fn add_observation(&mut self, observation: Observation) {
         let by_namespace = self
             .observations
             .entry(observation.cluster.clone())
@@ -282,15 +234,12 @@ impl SecretFilter {
 
     /// Returns the source of the values of a live cluster that Git does not show.
     pub(crate) fn source_of(&self, cluster: &Value) -> Source {
-        let observation = Observation::new(PXC_KIND, cluster);
-        observation.map_or(Source::Unknown, |known| self.compare(&known).1.source)
+        self.compare(&Observation::of_cluster(cluster)).1.source
     }
 
     /// Returns whether the live owners of `cluster` could show that a hidden setting is public.
     pub(super) fn needs_owners(&self, cluster: &Value) -> bool {
-        let Some(observation) = Observation::new(PXC_KIND, cluster) else {
-            return false;
-        };
+        let observation = Observation::of_cluster(cluster);
         self.has_all_roots
             && !self.has_unread_root
             && !self.traced_sources.contains_key(&observation)
@@ -299,11 +248,10 @@ impl SecretFilter {
 
     /// Records the `source` that was found by following the live owners of `cluster`.
     pub(super) fn add_traced_source(&mut self, cluster: &Value, source: Source) {
-        if let Some(observation) = Observation::new(PXC_KIND, cluster) {
-            self.traced_sources.insert(observation, source);
-            if source != Source::Unknown {
-                self.builder = None;
-            }
+        self.traced_sources
+            .insert(Observation::of_cluster(cluster), source);
+        if source != Source::Unknown {
+            self.builder = None;
         }
     }
 
@@ -330,9 +278,10 @@ impl SecretFilter {
 
     /// Redacts the text of another program, such as a log or a status message.
     pub(crate) fn redact(&mut self, text: &str) -> String {
+        let text = self.token_redactor.replace_known(text, &[]);
         match self.spellings() {
-            Some(spellings) => spellings.redact_quoted(text),
-            None => text.to_owned(),
+            Some(spellings) => spellings.redact_quoted(&text),
+            None => text,
         }
     }
 

@@ -6,8 +6,8 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 use super::REDACTED;
-use super::names::may_be_secret;
-use super::secrets::{collect_from_text, collect_from_value, field_secret};
+use super::fields::{field_secret, is_password_map};
+use super::secrets::{collect_from_text, collect_from_value};
 use crate::model::yaml;
 
 /// The secret fields of the `pxc-db` chart. A text that has one holds Helm values, whatever its key.
@@ -27,25 +27,6 @@ pub(super) fn is_values_text(key: &str, text: &str) -> bool {
 /// Returns whether `text` may be YAML with one of the chart's secret fields.
 pub(super) fn has_chart_secret_field(text: &str) -> bool {
     text.contains(':') && CHART_SECRET_FIELDS.iter().any(|field| text.contains(field))
-}
-
-/// Returns whether every value below `key` is a password, as in `secrets.passwords.root`.
-pub(super) fn is_password_map(key: &str) -> bool {
-    key.ends_with("passwords") || key.ends_with("Passwords")
-}
-
-/// Collects the strings and numbers in a map of passwords.
-pub(super) fn collect_passwords(value: &Value, secrets: &mut Vec<String>) {
-    match value {
-        Value::Object(fields) => {
-            for field in fields.values() {
-                collect_passwords(field, secrets);
-            }
-        }
-        Value::String(text) if may_be_secret(text) => secrets.push(text.clone()),
-        Value::Number(_) => secrets.extend(field_secret("password", value)),
-        _ => {}
-    }
 }
 
 /// Collects the secrets in Helm values that are written as YAML text.

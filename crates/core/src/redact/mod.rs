@@ -13,13 +13,16 @@
 mod container_options;
 mod declaration;
 mod encoding;
+mod fields;
 mod filter;
 mod find;
 mod helm_values;
 pub(crate) mod known_fields;
 pub mod line;
 mod names;
+mod observation;
 mod origin;
+mod patches;
 #[cfg(test)]
 mod properties;
 mod redactor;
@@ -30,6 +33,7 @@ mod setting_fields;
 mod source;
 mod spellings;
 mod template;
+mod tokens;
 
 pub(crate) use declaration::Declaration;
 pub(crate) use filter::SecretFilter;
@@ -38,10 +42,11 @@ pub use redactor::{Redactor, redact_url_credentials};
 pub use resolved::{Resolved, redact_quoted, secret_filter, trace_sources};
 pub(crate) use resolved::{hide_in_object, serialize_quoted, serialize_resolved};
 pub use sanitize::sanitize_line;
-pub(crate) use secrets::is_secret;
 pub use secrets::{FORGE_TOKENS, secret_values};
+pub(crate) use secrets::{is_secret, is_valid_secret_key};
 pub(crate) use setting_fields::ADDRESS_FIELDS;
 pub(crate) use source::Source;
+pub use tokens::redact_tokens;
 
 /// The placeholder for a secret.
 pub const REDACTED: &str = "***";

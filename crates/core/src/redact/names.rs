@@ -61,6 +61,16 @@ pub(super) fn may_be_secret(value: &str) -> bool {
         && !TRIVIAL_VALUES.contains(&value.to_ascii_lowercase().as_str())
 }
 
+/// Returns the part of a value that [may be a secret](may_be_secret): all of it, or the default in a
+/// reference such as `${NAME:=DEFAULT}`.
+pub(super) fn find_secret_part(value: &str) -> Option<&str> {
+    let reference = value
+        .strip_prefix("${")
+        .and_then(|rest| rest.strip_suffix('}'));
+    let default = reference.and_then(|reference| Some(reference.split_once(['=', '-'])?.1));
+    Some(default.unwrap_or(value)).filter(|part| may_be_secret(part))
+}
+
 /// Compiles a pattern in ASCII mode, which is many times faster than Unicode.
 pub(super) fn compile(pattern: &str) -> Regex {
     let regex = RegexBuilder::new(pattern).unicode(false).build();

@@ -8,6 +8,7 @@ use saphyr_parser::{Event, Parser, ScalarStyle};
 use serde_json::Value;
 
 use super::encoding::{decodings, encodings};
+use super::fields::collect_all_words;
 use super::find::SecretFinder;
 use super::line::redact_lines;
 use super::secrets::{is_secret, secret_values};
@@ -55,7 +56,7 @@ impl Redactor {
         secrets::collect_sensitive_words(object, &mut values);
         if is_secret(object) {
             for field in ["data", "stringData"] {
-                secrets::collect_all_words(&object[field], &mut values);
+                collect_all_words(&object[field], &mut values);
             }
         }
         Self::new(values)
@@ -188,7 +189,7 @@ impl Redactor {
     }
 
     /// Replaces the known secrets. Overlapping secrets become one placeholder.
-    fn replace_known(&self, text: &str, exempt_phrases: &[&str]) -> String {
+    pub(super) fn replace_known(&self, text: &str, exempt_phrases: &[&str]) -> String {
         let Some(known) = &self.known_secrets else {
             return text.to_owned();
         };

@@ -10,9 +10,9 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::Value;
 
-use super::names::{is_descriptive, is_sensitive_key, is_sensitive_variable, may_be_secret};
-use super::{MIN_SECRET_LENGTH, container_options, helm_values, line};
-use crate::model::incident::REVISION_ANNOTATION;
+use super::fields::{collect_all_words, collect_passwords, field_secret, is_password_map};
+use super::names::{find_secret_part, is_sensitive_key, is_sensitive_variable, may_be_secret};
+use super::{MIN_SECRET_LENGTH, container_options, helm_values, line, patches};
 use crate::model::raw_url::RawUrl;
 
 /// Environment variables that hold a forge token. Among child processes only git needs them, for
@@ -31,6 +31,12 @@ pub const FORGE_TOKENS: [&str; 8] = [
 /// Returns whether an object is a Kubernetes Secret.
 pub(crate) fn is_secret(object: &Value) -> bool {
     object["kind"] == "Secret" && object["apiVersion"] == "v1"
+}
+
+/// Returns whether the API server accepts `key` in a Secret, once Flux has filled in its variables.
+pub(crate) fn is_valid_secret_key(key: &str) -> bool {
+    key.chars()
+        .all(|character| character.is_ascii_alphanumeric() || "-._${}".contains(character))
 }
 
 /// Returns the possible secrets in an object: the data of Secrets and Secret templates, HTTP
@@ -71,32 +77,10 @@ pub(super) fn collect_sensitive_words(value: &Value, secrets: &mut Vec<String>) 
     }
 }
 
-/// Collects the words of all strings in `value`.
-pub(super) fn collect_all_words(value: &Value, secrets: &mut Vec<String>) {
-    match value {
-        Value::String(text) => secrets.extend(
-            text.split_whitespace()
-                .filter(|word| word.len() >= MIN_SECRET_LENGTH)
-                .map(str::to_owned),
-        ),
-        Value::Array(items) => {
-            for item in items {
-                collect_all_words(item, secrets);
-            }
-        }
-        Value::Object(fields) => {
-            for field in fields.values() {
-                collect_all_words(field, secrets);
-            }
-        }
-        _ => {}
-    }
-}
-
 /// Walks `value` recursively and applies the heuristics that suit each node.
 ///
 /// - An object may have Secret data, a variable's `name` and `value`, an `endpointUrl` with
-///   credentials, fields with sensitive names, container options, or Helm values.
+///   credentials, fields with sensitive names, container options, a patch, or Helm values.
 /// - An array is read as the arguments of a command.
 /// - A string is searched by [`collect_from_text`].
 pub(super) fn collect_from_value(value: &Value, secrets: &mut Vec<String>) {
@@ -110,12 +94,25 @@ pub(super) fn collect_from_value(value: &Value, secrets: &mut Vec<String>) {
             if let (Some(name), Some(secret)) = (text("name"), text("value")) {
                 secrets.extend(variable_secret(name, secret));
             }
+            if let Some(patch) = text("patch") {
+                for document in patches::collect_from_patch(patch, &value["target"], secrets) {
+                    collect_from_value(&document, secrets);
+                }
+            }
+            if value["kind"] == "ApplicationSet" {
+                let spec = &value["spec"];
+                let mut expressions = Vec::new();
+                for field in ["template", "templatePatch"] {
+                    collect_from_value(&spec[field], &mut expressions);
+                }
+                patches::collect_from_generators(&spec["generators"], &expressions, secrets);
+            }
             secrets.extend(text("endpointUrl").into_iter().flat_map(url_secrets));
             for (key, value) in fields {
                 secrets.extend(field_secret(key, value));
                 match value {
-                    Value::Object(_) if helm_values::is_password_map(key) => {
-                        helm_values::collect_passwords(value, secrets);
+                    Value::Object(_) if is_password_map(key) => {
+                        collect_passwords(value, secrets);
                     }
                     Value::String(text) if helm_values::is_values_text(key, text) => {
                         helm_values::collect_from_values_text(text, secrets);
@@ -154,6 +151,13 @@ fn secret_data(object: &Value) -> Vec<String> {
         secrets.retain(|text| !text.contains("{{"));
         return secrets;
     }
+
+    // A line of an env file without `=` becomes a key as a whole, including its value.
+    let keys = ["data", "stringData"]
+        .into_iter()
+        .filter_map(|field| object[field].as_object())
+        .flat_map(|entries| entries.keys());
+    secrets.extend(keys.filter(|key| !is_valid_secret_key(key)).cloned());
 
     for text in texts(&object["data"]) {
         // The `base64` command wraps its output, and Kubernetes accepts that.
@@ -220,33 +224,6 @@ fn trim_punctuation(text: &str) -> &str {
     }
 }
 
-/// Returns the value of a field whose name marks it as a secret, rather than as a reference to one.
-pub(super) fn field_secret(key: &str, value: &Value) -> Option<String> {
-    // This annotation holds an incident id, which is no secret. Redacting it would also hide a part
-    // of the names of Backups and schedules.
-    if key == REVISION_ANNOTATION {
-        return None;
-    }
-
-    let unprefixed = key.rsplit('/').next().unwrap_or(key);
-    let name = unprefixed.to_ascii_lowercase().replace(['_', '-'], "");
-    // A key such as `example.com/secret` holds a secret, whereas `tls-secret` names one.
-    let is_secret_annotation = unprefixed.len() < key.len() && name == "secret";
-    let names_secret_object = name.trim_end_matches('s').ends_with("secret");
-    let is_reference =
-        is_descriptive(&name) || (names_secret_object && !name.ends_with("clientsecret"));
-    let text = match value {
-        Value::String(text) => text.clone(),
-        Value::Number(number) => {
-            Some(number.to_string()).filter(|text| text.len() >= MIN_SECRET_LENGTH)?
-        }
-        _ => return None,
-    };
-
-    let holds_secret = is_secret_annotation || (!is_reference && is_sensitive_key(unprefixed));
-    (holds_secret && may_be_secret(&text)).then_some(text)
-}
-
 /// Returns the `user:password` part of a URL, and the password alone.
 fn url_secrets(url: &str) -> Vec<String> {
     let rest = RawUrl::new(url).without_scheme();
@@ -265,7 +242,9 @@ fn url_secrets(url: &str) -> Vec<String> {
 
 /// Returns the value of a variable or option if its name is sensitive.
 fn variable_secret(name: &str, value: &str) -> Option<String> {
-    (may_be_secret(value) && is_sensitive_variable(name)).then(|| value.to_owned())
+    find_secret_part(value)
+        .filter(|_| is_sensitive_variable(name))
+        .map(str::to_owned)
 }
 
 #[cfg(test)]

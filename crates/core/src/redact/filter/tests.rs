@@ -4,6 +4,7 @@ use proptest::prelude::*;
 
 use super::*;
 use crate::model::object::Object;
+use crate::model::object::{BACKUP_KIND, PXC_KIND};
 use crate::model::path::RepoPath;
 use crate::redact::template;
 
