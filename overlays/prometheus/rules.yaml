@@ -53,7 +53,7 @@ groups:
       - alert: LeewardNeedsPerson
         expr: |
           leeward_advance_cluster_state{state="needs-person"} == 1
-          unless ignoring (incident, state, reason, pull_request) leeward_advance_cluster_protection{state="protected"}
+          unless ignoring (incident, state, reason, pull_request) leeward_advance_cluster_protection{state=~"protected|reported"}
         labels:
           severity: critical
         annotations:
@@ -64,7 +64,7 @@ groups:
       - alert: LeewardNeedsPerson
         expr: |
           leeward_advance_cluster_state{state="needs-person"} == 1
-          and ignoring (incident, state, reason, pull_request) leeward_advance_cluster_protection{state="protected"}
+          and ignoring (incident, state, reason, pull_request) leeward_advance_cluster_protection{state=~"protected|reported"}
         for: 1h
         labels:
           severity: warning

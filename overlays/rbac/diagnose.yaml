@@ -75,6 +75,10 @@ rules:
   - apiGroups: [""]
     resources: ["pods"]
     verbs: ["list"]
+  # For `backups --delete-script`: a Restore of any namespace may be reading a backup.
+  - apiGroups: ["pxc.percona.com"]
+    resources: ["perconaxtradbclusterrestores"]
+    verbs: ["list"]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding

@@ -8,6 +8,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 use clap::builder::BoolishValueParser;
+use leeward_core::model::finding::ids;
 use serde::Serialize;
 
 use super::ApiServerArgs;
@@ -59,7 +60,7 @@ pub(crate) struct BackupsArgs {
     ///
     /// TARGET is a storage of the cluster, or a target from leeward.yaml. Without --storage, the
     /// script copies all backups and binlogs that are not already on the same S3 server as TARGET.
-    /// With --read-secrets, its restore manifests replay the binlogs that continue a backup.
+    /// leeward first verifies the backups, with the keys in the storages' Secrets.
     #[arg(
         long,
         env = "LEEWARD_COPY_TO",
@@ -109,6 +110,14 @@ pub(crate) struct BackupsArgs {
     #[arg(help_heading = "Delete")]
     #[serde(skip)]
     pub(crate) delete_script: Option<Vec<String>>,
+
+    /// With `read-failed`: print the deletion script although the Restores of a site could not be listed
+    // It has no variable, because accepting a risk is a choice for one command.
+    #[arg(long, value_name = "ID", value_delimiter = ',')]
+    #[arg(value_parser = [ids::READ_FAILED], hide_possible_values = true)]
+    #[arg(help_heading = "Delete")]
+    #[serde(skip)]
+    pub(crate) accept_risk: Vec<String>,
 
     /// Not a flag. The parser stores `"--copy-to"` here if the user typed it without `--context` or
     /// `--kubeconfig`. Copying must not rely on the current context, so the command then fails

@@ -11,7 +11,7 @@ use super::help::describe_context;
 
 /// Arguments of `check`.
 #[derive(Debug, Clone, Args)]
-#[command(mut_args = describe_context("Check only the clusters of this kubeconfig context [default: all contexts of leeward.yaml]"))]
+#[command(mut_args = describe_context("Check only the clusters of this kubeconfig context [default: all contexts of leeward.yaml, else the current one]"))]
 pub(crate) struct CheckArgs {
     /// Check only this cluster, repeatable
     ///
@@ -46,6 +46,10 @@ pub(crate) struct CheckArgs {
     /// Whether `leeward.yaml` names any context.
     #[arg(skip)]
     pub(crate) has_contexts: bool,
+
+    /// Whether `leeward.yaml` or the variable says in so many words that no Secret may be read.
+    #[arg(skip)]
+    pub(crate) has_declined_secrets: bool,
 }
 
 /// Selects the revision, and how it is built.
@@ -86,15 +90,14 @@ pub(crate) struct CheckLiveArgs {
 
     /// Use the keys in the Secrets of storages and targets [default: `readSecrets` of leeward.yaml]
     ///
-    /// Each Secret is read by its name. Values are never shown.
+    /// Each Secret is read by its name. Values are never shown. With its key, each target gets a test
+    /// object `leeward-probe-…` of 1 MiB, which is deleted at once.
     #[arg(long, env = "LEEWARD_READ_SECRETS", value_parser = BoolishValueParser::new())]
     pub(crate) read_secrets: bool,
 
-    /// Also create and delete a test object on each target, a test branch and test keys
+    /// Also create and delete a test branch and test keys
     ///
-    /// Only this finds a full disk, a used-up quota, a read-only key and a branch rule that rejects
-    /// `advance`. The object is `leeward-probe-…`, of 1 MiB, in each folder that a failover would
-    /// use. Keys are created only with `createKeys`.
+    /// Only this finds a branch rule that rejects `advance`. Keys are created only with `createKeys`.
     #[arg(long, env = "LEEWARD_WRITE_PROBE", value_parser = BoolishValueParser::new())]
     pub(crate) write_probe: bool,
 }

@@ -138,6 +138,11 @@ const REQUIREMENTS: &[FlagRequirement] = &[
     },
     FlagRequirement {
         commands: &["backups"],
+        flags: &["accept_risk"],
+        needs: &["delete_script"],
+    },
+    FlagRequirement {
+        commands: &["backups"],
         flags: &["copy_endpoint"],
         needs: &["copy_to"],
     },

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use clap::Args;
 use clap::builder::BoolishValueParser;
 use leeward_adapters::forge;
-use leeward_core::setup::{Account, CiSystem, MIN_TOKEN_DAYS};
+use leeward_core::setup::{Account, CiSystem, MIN_TOKEN_DAYS, SHARED_SECRETS};
 
 use super::build::BuilderArgs;
 
@@ -16,6 +16,8 @@ const DEFAULT_IMAGE: &str = "auto";
 #[derive(Debug, Clone, Args)]
 pub(crate) struct InitArgs {
     /// Also write a pipeline that previews pull requests and runs `advance`
+    ///
+    /// Gitea gives every branch all secrets, so `gitea` implies --cronjob, and its pipeline only previews.
     #[arg(long, env = "LEEWARD_CI", value_name = "SYSTEM")]
     pub(crate) ci: Option<CiSystem>,
 
@@ -124,11 +126,21 @@ pub(crate) struct SetupArgs {
     #[arg(long, env = "LEEWARD_FORGE")]
     pub(crate) forge: Option<forge::ForgeKind>,
 
+    /// With `shared-secrets`: run `advance` in a pipeline although every branch gets its secrets
+    // It has no variable, because accepting a risk is a choice for one command.
+    #[arg(long, value_name = "ID", value_delimiter = ',')]
+    #[arg(value_parser = [SHARED_SECRETS], hide_possible_values = true)]
+    pub(crate) accept_risk: Vec<String>,
+
     #[command(flatten)]
     pub(crate) builder: BuilderArgs,
 }
 
 impl SetupArgs {
+    pub(crate) fn accepts_shared_secrets(&self) -> bool {
+        self.accept_risk.iter().any(|id| id == SHARED_SECRETS)
+    }
+
     pub(crate) fn to_repository_options(&self) -> crate::state::RepositoryOptions {
         crate::state::RepositoryOptions {
             path: self.repo.clone(),

@@ -72,7 +72,7 @@ pub(crate) struct ProbeArgs {
     /// Check whether backups can move to the storage that --probe names
     ///
     /// Writes test objects, including a multipart upload as the binlog collector makes. Detects the
-    /// region if the server reports it.
+    /// region if the server reports it. Exits with 1 if the storage cannot take backups.
     #[arg(long, env = "LEEWARD_AS_TARGET", value_parser = BoolishValueParser::new())]
     pub(crate) as_target: bool,
 

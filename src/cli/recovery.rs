@@ -238,7 +238,7 @@ pub(crate) struct TargetArgs {
     #[arg(long, env = "LEEWARD_STORAGE_CLASS", value_name = "NAME")]
     pub(crate) storage_class: Option<String>,
 
-    /// How many backups each moved schedule keeps [default: as before, 2 on volumes]
+    /// How many backups each moved schedule keeps [default: as before]
     #[arg(long, env = "LEEWARD_RETENTION", value_name = "COUNT")]
     #[arg(value_parser = clap::value_parser!(u32).range(1..))]
     pub(crate) retention: Option<u32>,
@@ -335,6 +335,11 @@ pub(crate) struct IncidentArgs {
         value_delimiter = ','
     )]
     pub(crate) verdict: Vec<PathBuf>,
+
+    /// Go on although the finding with this id says that the step would do harm, repeatable
+    // It has no variable, because accepting a risk is a choice for one command.
+    #[arg(long, value_name = "ID", value_delimiter = ',')]
+    pub(crate) accept_risk: Vec<String>,
 
     /// The API server to read Backups from. It is filled in after parsing, from `--context` and
     /// `--kubeconfig`.

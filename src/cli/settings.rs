@@ -19,9 +19,10 @@ impl CommandLine {
             context,
             has_contexts,
             reviewers,
-            reads_secrets,
+            read_secrets,
         } = settings;
-        let reads_secrets = reads_secrets && !self.has_secrets_flag;
+        let is_decided = read_secrets.is_some() || self.has_secrets_flag;
+        let reads_secrets = read_secrets == Some(true) && !self.has_secrets_flag;
 
         match &mut self.command {
             // It reads the settings itself, after it has fetched the base.
@@ -29,6 +30,7 @@ impl CommandLine {
             CommandArgs::Check(args) => {
                 args.has_contexts = has_contexts;
                 args.live.read_secrets |= reads_secrets;
+                args.has_declined_secrets = is_decided && !args.live.read_secrets;
             }
             CommandArgs::Diagnose(args) => {
                 let has_other_evidence = !args.evidence.log.is_empty()

@@ -31,8 +31,9 @@ fn every_flag_and_its_variable_are_named_after_the_field() {
         let variable = format!("{prefix}{}", id.to_uppercase());
 
         assert_eq!(flag.get_long(), Some(id.replace('_', "-").as_str()));
-        // Only the command line can give up a backup.
-        let expected = (id != "delete_script").then_some(std::ffi::OsStr::new(&variable));
+        // Only the command line can give up a backup or accept a risk.
+        let has_variable = !["delete_script", "accept_risk"].contains(&id);
+        let expected = has_variable.then_some(std::ffi::OsStr::new(&variable));
         assert_eq!(flag.get_env(), expected);
     }
 }

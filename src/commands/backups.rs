@@ -40,8 +40,10 @@ pub(super) fn run(
         storages: args.storage.clone(),
         copy_to: args.copy_to.clone(),
         delete_script: args.delete_script.clone(),
+        accepted_risks: args.accept_risk.clone(),
         endpoints: args.copy_endpoint.clone(),
-        reads_secrets: args.read_secrets,
+        // Only a verified backup gets a Restore, and the copy script reads the same Secrets itself.
+        reads_secrets: args.read_secrets || args.copy_to.is_some(),
         access: args.api_server.to_kube_options(timeout),
         repository: repository_options(args),
     };

@@ -3,15 +3,16 @@
 use jiff::Timestamp;
 use leeward_adapters::net::pushgateway::Metrics;
 use leeward_core::failure::usage;
+use leeward_core::readiness::WaivedReads;
 use leeward_core::report::ReadinessReport;
 use leeward_core::suggestion::{Hint, placeholder};
 
 use super::CommandOutput;
 use super::monitoring::{Job, Monitoring};
-use crate::cli::{CheckArgs, Format};
+use crate::cli::{CheckArgs, Format, is_dry_run_requested};
 use crate::state::RepositoryOptions;
 use crate::state::config::ConfigFile;
-use crate::workflow::check::{self, CheckRequest};
+use crate::workflow::check::{self, CheckRequest, TestWrites};
 
 pub(super) fn run(
     args: &CheckArgs,
@@ -67,7 +68,9 @@ fn to_request(args: &CheckArgs) -> anyhow::Result<CheckRequest> {
         || config
             .as_ref()
             .is_some_and(|file| file.config.has_own_contexts());
-    let uses_sites = !live.git_only && (has_contexts || args.api_server.is_explicit());
+    let access = args.api_server.to_kube_options(build.timeout);
+    let has_site = has_contexts || args.api_server.is_explicit() || access.is_available();
+    let uses_sites = has_site && !live.git_only;
 
     if live.write_probe && !uses_sites {
         let message = "`--write-probe` needs the cluster that has the target's Secret";
@@ -92,8 +95,18 @@ fn to_request(args: &CheckArgs) -> anyhow::Result<CheckRequest> {
         clusters: args.cluster.clone(),
         exclude: args.exclude.clone(),
         target: args.to.clone(),
-        access: uses_sites.then(|| args.api_server.to_kube_options(build.timeout)),
+        access: uses_sites.then_some(access),
         reads_secrets: live.read_secrets,
-        writes_test_object: live.write_probe,
+        writes: if is_dry_run_requested() {
+            TestWrites::Nothing
+        } else if live.write_probe {
+            TestWrites::Everything
+        } else {
+            TestWrites::Objects
+        },
+        waived: WaivedReads {
+            sites: live.git_only,
+            keys: args.has_declined_secrets,
+        },
     })
 }

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use leeward_adapters::kubernetes::KubeOptions;
+use leeward_core::diagnose::Cause;
 use leeward_core::next_step::by_hand::UserStep;
 use leeward_core::suggestion::{Hint, Subcommand};
 
@@ -55,10 +56,15 @@ pub(super) fn run(
                 Some(Hint::Command(command)) => vec![UserStep::RunLater(*command)],
                 _ => Vec::new(),
             };
-            let output = CommandOutput {
+            let mut output = CommandOutput {
                 is_failure_in_text: format.is_text(),
                 ..CommandOutput::from_outcome(&one.report, format, one.failure, one.notes)
             };
+            // The question is then whether the storage can be used, and not why it fails.
+            let cause = one.report.leading_suspect.cause;
+            if args.probe.as_target && !matches!(cause, Cause::Healthy | Cause::CannotTell) {
+                output.exit_code = 1;
+            }
             output.with_steps(&steps, false)
         }
         AllOutcome::Several {

@@ -47,6 +47,7 @@ pub(crate) fn execute(
     show_progress: &dyn Fn(&str),
 ) -> anyhow::Result<CommandOutput> {
     check_format(&line.command, line.format)?;
+    line.command.check_dry_run()?;
 
     let format = line.report_format();
     let show_note = |note: &str| Console::new(line.color).note(&escaped(note));

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use leeward_adapters::kubernetes::KubeOptions;
 use leeward_core::failure::usage;
-use leeward_core::setup::{Interval, ReleaseUrl, parse_image};
+use leeward_core::setup::{CiSystem, Interval, ReleaseUrl, parse_image};
 
 use super::CommandOutput;
 use crate::cli::{Format, InitArgs};
@@ -47,6 +47,8 @@ fn to_request(args: &InitArgs, program: &Path) -> anyhow::Result<InitRequest> {
             .into());
     }
 
+    let exposes_secrets =
+        args.ci.is_some_and(CiSystem::shares_secrets) && !args.setup.accepts_shared_secrets();
     // The name of a repository on the forge can have capitals, but that of an image cannot.
     let published_image = PUBLISHED_IMAGE.map(str::to_ascii_lowercase);
     Ok(InitRequest {
@@ -62,7 +64,8 @@ fn to_request(args: &InitArgs, program: &Path) -> anyhow::Result<InitRequest> {
         interval,
         release: release.map(ReleaseUrl::parse).transpose()?,
         program: program.to_owned(),
-        writes_cronjob: args.cronjob.is_some(),
+        writes_cronjob: args.cronjob.is_some() || exposes_secrets,
+        accepted_risks: args.setup.accept_risk.clone(),
         image: args
             .named_image()
             .or(published_image.as_deref())

@@ -1,6 +1,7 @@
 //! `leeward plan`: shows the changes, risks and files of a recovery.
 
 use jiff::Timestamp;
+use leeward_core::plan::Delivery;
 use leeward_core::suggestion::{Arguments, Flag};
 
 use super::CommandOutput;
@@ -19,7 +20,7 @@ pub(super) fn run(
     let workspace = open_workspace(&args.recovery)?;
 
     let mut notes = Vec::new();
-    let mut recovery = to_recovery_request(&args.recovery, now, &mut notes)?;
+    let mut recovery = to_recovery_request(&args.recovery, choose_delivery(args), now, &mut notes)?;
     if !args.manual {
         check_typed_flags(&workspace, session, recovery.incident.stage)?;
     }
@@ -44,4 +45,14 @@ pub(super) fn run(
     let mut outcome = plan::execute(&workspace, request, now)?;
     outcome.notes.extend(notes);
     Ok(to_output(outcome, session, format))
+}
+
+fn choose_delivery(args: &PlanArgs) -> Delivery {
+    if args.direct {
+        Delivery::Immediate
+    } else if args.out.is_some() {
+        Delivery::Reviewed
+    } else {
+        Delivery::Shown
+    }
 }

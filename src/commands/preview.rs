@@ -63,7 +63,7 @@ fn preview_and_comment(
         // Remove a remote such as `origin/` from the start of the branch name.
         let name = &report.head.name;
         let branch = &name[name.rfind("leeward/").unwrap_or_default()..];
-        let steps = session.complete_steps(session.steps_for_branch(branch, None));
+        let steps = session.complete_steps(session.steps_for_untested_branch(branch, None));
         output = output.with_steps(&steps, false);
     }
 

@@ -2,6 +2,7 @@
 
 use jiff::Timestamp;
 use leeward_adapters::git::Signing;
+use leeward_core::plan::Delivery;
 use leeward_core::report::{PlanReport, Report as _};
 
 use super::CommandOutput;
@@ -45,7 +46,12 @@ fn run_workflow(
 ) -> anyhow::Result<(CommandOutput, StepOutputs)> {
     let workspace = open_workspace(&args.recovery)?;
     let mut notes = Vec::new();
-    let mut request = to_request(args, to_recovery_request(&args.recovery, now, &mut notes)?);
+    let delivery = match args.push.push_to {
+        Some(_) => Delivery::Immediate,
+        None => Delivery::Reviewed,
+    };
+    let recovery = to_recovery_request(&args.recovery, delivery, now, &mut notes)?;
+    let mut request = to_request(args, recovery);
     check_typed_flags(&workspace, session, request.recovery.incident.stage)?;
     update_selection(&workspace, &mut request.recovery.selection);
     let mut outcome = propose::execute(&workspace, request, now)?;

@@ -15,6 +15,7 @@ pub(super) fn run(args: &RbacArgs) -> anyhow::Result<CommandOutput> {
         is_script: args.script,
         token_days: args.token_days,
         forge: args.setup.forge,
+        accepts_shared_secrets: args.setup.accepts_shared_secrets(),
     })?;
 
     Ok(CommandOutput {

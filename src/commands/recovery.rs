@@ -11,8 +11,8 @@ use leeward_core::model::name::{IncidentId, parse_object_name};
 use leeward_core::model::target::{SecretKeyRef, Target};
 use leeward_core::model::target_entry::{CaEntry, TargetEntry, TargetSyntax, TargetType};
 use leeward_core::model::version::Version;
-use leeward_core::plan::StorageScope;
 use leeward_core::plan::selection::{may_contradict_incident, refuse_contradiction};
+use leeward_core::plan::{Delivery, StorageScope, check_accepted_risks};
 use leeward_core::redact;
 use leeward_core::redact::sanitize_line;
 use leeward_core::render::overlay::ActivationMethod;
@@ -36,6 +36,7 @@ use crate::workflow::shared::output_files::MAX_VERDICT_BYTES;
 /// Adds a note to `notes` if `--diagnosis live` finds nothing.
 pub(super) fn to_recovery_request(
     args: &RecoveryArgs,
+    delivery: Delivery,
     now: Timestamp,
     notes: &mut Vec<String>,
 ) -> anyhow::Result<RecoveryRequest> {
@@ -51,6 +52,7 @@ pub(super) fn to_recovery_request(
     if let Some(id) = &incident.incident {
         IncidentId::parse(id)?;
     }
+    check_accepted_risks(&incident.accept_risk)?;
 
     let diagnosis = match incident.diagnosis.as_deref() {
         // Only the plan is urgent, so a failed diagnosis does not stop it.
@@ -118,16 +120,14 @@ pub(super) fn to_recovery_request(
         build,
         restrictor: repository.load_restrictor.map(Into::into),
         create_kustomization: repository.create_kustomization,
-        methods: match incident.activation {
-            Activation::Auto => &[ActivationMethod::Component, ActivationMethod::Append],
-            Activation::Component => &[ActivationMethod::Component],
-            Activation::Append => &[ActivationMethod::Append],
-        },
+        methods: list_methods(incident.activation),
         operator_version: selection
             .operator_version
             .as_deref()
             .map(Version::parse)
             .transpose()?,
+        delivery,
+        accepted_risks: incident.accept_risk.clone(),
         diagnosis,
         verdicts: read_verdict_files(&incident.verdict)?,
         access: incident
@@ -141,6 +141,15 @@ pub(super) fn to_recovery_request(
         },
         flags: repeat_recovery_flags(args),
     })
+}
+
+/// Returns the ways to activate an overlay, in the order in which they are tried.
+fn list_methods(activation: Activation) -> &'static [ActivationMethod] {
+    match activation {
+        Activation::Auto => &[ActivationMethod::Component, ActivationMethod::Append],
+        Activation::Component => &[ActivationMethod::Component],
+        Activation::Append => &[ActivationMethod::Append],
+    }
 }
 
 fn read_diagnosis_file(path: &Path, args: &RecoveryArgs) -> anyhow::Result<SavedDiagnosis> {

@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use leeward_adapters::forge::ForgeKind;
 use leeward_adapters::git::Repository;
 use leeward_core::next_step::by_hand::{OpenStage, Publication, UserStep};
+use leeward_core::plan::parse_obstacle;
 use leeward_core::report::{PullRequestStatus, render_user_steps};
 use leeward_core::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand};
 
@@ -143,6 +144,32 @@ impl<'a> Session<'a> {
             publication,
         };
         open.remaining_steps(self.can_advance())
+    }
+
+    /// Like [`Self::steps_for_branch`], for a command that has not tested the branch's destination. The
+    /// steps start with the obstacle that the proposal has recorded.
+    pub(super) fn steps_for_untested_branch(
+        &self,
+        branch: &str,
+        pull: Option<&PullRequestStatus>,
+    ) -> Vec<UserStep> {
+        let mut steps = Vec::from_iter(self.find_obstacle(branch).map(UserStep::Recheck));
+        steps.extend(self.steps_for_branch(branch, pull));
+        steps
+    }
+
+    fn find_obstacle(&self, branch: &str) -> Option<&'static str> {
+        let (incident, _) = parse_branch_name(branch)?;
+        let repository = self.repository()?;
+        let published = self
+            .remote()
+            .map(|remote| format!("refs/remotes/{remote}/{branch}"));
+        let mut names = published.iter().map(String::as_str).chain([branch]);
+        let tip = names.find_map(|name| repository.head(Some(name)).ok())?;
+        let base = &self.workspace.base().ok()?.revision;
+
+        let id = repository.proposed_obstacle(&tip.commit, &base.commit, incident.as_str());
+        parse_obstacle(&id.ok()??)
     }
 
     /// Returns `steps` with completed commands.

@@ -80,7 +80,9 @@ fn choose_steps(report: &StatusReport, session: &Session<'_>) -> Vec<UserStep> {
     let mut steps = Vec::new();
     for entry in report.incidents.iter().filter(|entry| entry.is_on_track()) {
         let own_steps = match entry.proposed.as_ref().filter(|open| !open.is_abandoned) {
-            Some(open) => session.steps_for_branch(&open.branch, open.pull_request.as_ref()),
+            Some(open) => {
+                session.steps_for_untested_branch(&open.branch, open.pull_request.as_ref())
+            }
             None => vec![UserStep::Run(by_hand::advance())],
         };
         // A step that several incidents share comes after the other steps of all of them.

@@ -1,9 +1,9 @@
-//! An S3 server that lists and returns objects, unless it is down.
+//! An S3 server that stores, lists and returns objects, unless it is down.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use http::header::{AUTHORIZATION, RANGE};
-use http::{HeaderValue, StatusCode};
+use http::{HeaderValue, Method, StatusCode};
 use jiff::Timestamp;
 use leeward_core::model::percent::percent_decode;
 
@@ -33,6 +33,17 @@ impl Handler for Storage {
             response(StatusCode::OK, "")
         } else if !request.headers().contains_key(AUTHORIZATION) {
             error(StatusCode::FORBIDDEN, "AccessDenied")
+        } else if request.method() == Method::PUT {
+            // Only the test object of a probe arrives this way, and nothing reads its time.
+            let object = Object {
+                content: request.body().to_vec(),
+                modified_at: Timestamp::UNIX_EPOCH,
+            };
+            self.objects.insert(path, object);
+            response(StatusCode::OK, "")
+        } else if request.method() == Method::DELETE {
+            self.objects.remove(&path);
+            response(StatusCode::NO_CONTENT, "")
         } else if !request.method().is_safe() {
             error(StatusCode::NOT_IMPLEMENTED, "NotImplemented")
         } else if request.uri().query() == Some("lifecycle=") {

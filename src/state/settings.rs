@@ -19,7 +19,8 @@ pub(crate) struct Settings {
     /// Whether the file names any context.
     pub(crate) has_contexts: bool,
     pub(crate) reviewers: Vec<String>,
-    pub(crate) reads_secrets: bool,
+    /// `None` if the file does not have the field.
+    pub(crate) read_secrets: Option<bool>,
 }
 
 impl Settings {
@@ -36,7 +37,7 @@ impl Settings {
             has_contexts: config.has_contexts(),
             context: config.context,
             reviewers: config.reviewers,
-            reads_secrets: config.read_secrets,
+            read_secrets: config.read_secrets,
         }
     }
 }

@@ -55,10 +55,6 @@ pub(crate) fn only_checked_and_continuous_binlogs_are_replayed(testbed: &Testbed
     let site = start_site(testbed, "copy-pitr", ["pitr-old", "pitr-new"]);
 
     site.write_script(&[]);
-    site.run_script(0);
-    assert!(!has_pitr(&site, "after-gap"));
-
-    site.write_script(&["--read-secrets"]);
     let output = site.run_script(0);
     assert!(!has_pitr(&site, "before-gap"));
     assert!(output.contains("until 2026-11-22T10:05:00Z"), "{output}");
@@ -97,9 +93,6 @@ pub(crate) fn a_check_counts_only_for_the_objects_that_it_saw(testbed: &Testbed)
     site.create_backup("cut-off", "db/full/cut-off", &Value::Null);
 
     site.write_script(&[]);
-    site.run_script(0);
-
-    site.write_script(&["--read-secrets"]);
     upload(
         &site.old,
         "old",
@@ -136,7 +129,9 @@ pub(crate) fn the_printed_command_writes_a_restore_from_the_copy_alone(testbed: 
     let manifest = std::fs::read_to_string(site.folder.join("restore.yaml")).unwrap();
     let mut spec = site.submit(&manifest).unwrap()["spec"].take();
     let pitr = spec.as_object_mut().unwrap().remove("pitr").unwrap();
-    assert_eq!(spec, site.restore("after-gap")["spec"]);
+    let mut from_script = site.restore("after-gap")["spec"].take();
+    from_script.as_object_mut().unwrap().remove("pitr");
+    assert_eq!(spec, from_script);
     assert_eq!(pitr["backupSource"]["s3"], spec["backupSource"]["s3"]);
 }
 
@@ -150,13 +145,13 @@ pub(crate) fn a_later_run_takes_nothing_from_a_restore(testbed: &Testbed) {
     let file = site.manifest_file("after-gap");
     let read = || std::fs::read_to_string(&file).unwrap();
 
-    let checked_script = site.write_script(&["--read-secrets"]);
+    let checked_script = site.write_script(&[]);
     site.run_script(0);
     assert!(has_pitr(&site, "after-gap"));
     let first = read();
 
     // A script without a check of its own keeps the result of the earlier one.
-    site.write_script(&[]);
+    site.write_script_without_checks();
     site.run_script(0);
     assert_eq!(read(), first);
     std::fs::write(site.folder.join("copy.sh"), checked_script).unwrap();

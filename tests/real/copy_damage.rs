@@ -3,8 +3,8 @@
 
 use serde_json::Value;
 
-use crate::copy_site::{CLUSTER, CopySite, upload, with_manifest};
-use crate::support::stored_backup::Objects;
+use crate::copy_site::{CLUSTER, CopySite, backup_with, upload};
+use crate::support::stored_backup::{Objects, payload_chunk, write_manifest};
 use crate::testbed::Testbed;
 
 const FIRST_CHUNK: &str = "ibdata1.00000000000000000000";
@@ -24,21 +24,23 @@ const DAMAGED: [&str; 6] = [
 
 /// Returns the objects of a backup in the condition that its name describes.
 fn backup_objects(name: &str) -> Objects {
-    let mut objects = with_manifest(name, &[(FIRST_CHUNK, "pages"), (TABLE_CHUNK, "rows")]);
-    let sst_info = with_manifest(&format!("{name}.sst_info"), &[(SST_INFO_CHUNK, "[sst]")]);
-    match name {
-        "with-meta-json" => objects.extend([(format!("{name}.meta.json"), b"{}".to_vec())]),
-        "with-neither" => {}
-        _ => objects.extend(sst_info),
+    let mut objects = backup_with(name, &[("ibdata1", "pages"), ("shop/orders.ibd", "rows")]);
+    if ["with-meta-json", "with-neither"].contains(&name) {
+        objects.retain(|key, _| !key.contains(".sst_info"));
     }
 
     match name {
+        "with-meta-json" => objects.extend([(format!("{name}.meta.json"), b"{}".to_vec())]),
         "lacks-chunk" => objects.retain(|key, _| !key.ends_with(TABLE_CHUNK)),
-        "changed-chunk" => objects.extend([(format!("{name}/{FIRST_CHUNK}"), b"paces".to_vec())]),
+        "changed-chunk" => objects.extend([(
+            format!("{name}/{FIRST_CHUNK}"),
+            payload_chunk("ibdata1", 0, b"paces"),
+        )]),
         "lacks-sst-info" => objects.retain(|key, _| !key.ends_with(SST_INFO_CHUNK)),
         // The manifest matches, but a backup of MySQL 8 has to end with `xtrabackup_tablespaces`.
         "lacks-last-file" => {
-            objects = with_manifest(name, &[("mysql.ibd.00000000000000000000", "pages")]);
+            objects.retain(|key, _| !key.contains("xtrabackup_tablespaces"));
+            write_manifest(&mut objects, name);
         }
         "lacks-manifest" => objects.retain(|key, _| *key != format!("{name}.md5")),
         "lacks-all-data" => objects.retain(|key, _| !key.contains('/')),
@@ -122,13 +124,12 @@ pub(crate) fn a_rerun_checks_and_repairs_earlier_copies(testbed: &Testbed) {
 
     // A chunk of the finished copy changes, and keeps its size.
     let chunk = format!("{}/with-sst-info/{TABLE_CHUNK}", site.copy_path());
-    site.new.put("new", &chunk, b"cows").unwrap();
+    let changed = payload_chunk("shop/orders.ibd", 0, b"cows");
+    site.new.put("new", &chunk, &changed).unwrap();
     let output = site.run_script(1);
     assert!(output.contains("with-sst-info: complete"), "{output}");
-    assert_eq!(
-        site.new.mc(&["cat", &format!("it/new/{chunk}")]).unwrap(),
-        "rows"
-    );
+    let repaired = site.new.mc(&["cat", &format!("it/new/{chunk}")]).unwrap();
+    assert!(repaired.ends_with("rows"), "{repaired:?}");
 
     // An intact copy stays complete when its source is lost.
     site.old

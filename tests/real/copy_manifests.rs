@@ -3,12 +3,12 @@
 
 use serde_json::{Value, json};
 
-use crate::copy_site::{CLUSTER, CopySite, upload, with_manifest};
+use crate::copy_site::{CLUSTER, CopySite, backup_with, upload};
 use crate::testbed::Testbed;
 
 fn add_backup(site: &CopySite, name: &str, path: &str) {
-    let chunks = [("ibdata1.00000000000000000000", name)];
-    upload(&site.old, "old", with_manifest(path, &chunks));
+    let chunks = [("ibdata1", name)];
+    upload(&site.old, "old", backup_with(path, &chunks));
     site.create_backup(name, path, &Value::Null);
 }
 

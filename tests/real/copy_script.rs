@@ -10,7 +10,8 @@ use std::process::Output;
 
 use serde_json::{Value, json};
 
-use crate::copy_site::{upload, with_manifest};
+use crate::copy_site::{backup_with, upload};
+use crate::support::stored_backup::payload_chunk;
 use crate::testbed::certificate::{TestCa, Validity};
 use crate::testbed::kubernetes::ControlPlane;
 use crate::testbed::process::search_path;
@@ -20,12 +21,12 @@ use crate::testbed::{Testbed, program, pxc_objects};
 
 /// The namespace of the cluster.
 const NAMESPACE: &str = "copied";
-/// The user that reads the old storage. At first it cannot read every object.
+/// The user that reads the old storage. For a while, it cannot read every object.
 const READER_ACCESS_KEY: &str = "reader";
 const READER_SECRET_KEY: &str = "sesame-only-on-loopback";
 
 /// A chunk that only the backup of day 21 has.
-const SECOND_CHUNK: &str = "ibdata1.00000000000000000001";
+const SECOND_CHUNK: &str = "undo_001.00000000000000000000";
 
 /// Returns the key prefix of the backup of a day.
 fn backup_prefix(day: &str) -> String {
@@ -80,17 +81,10 @@ fn upload_backups(old: &S3Server) {
     let mut objects = Vec::new();
     for day in ["20", "21", "22"] {
         let name = backup_prefix(day);
-        let mut chunks = vec![
-            ("ibdata1.00000000000000000000", "one"),
-            ("mysql/events_errors#p0 ö.sdi.00000000000000000000", "{}"),
-        ];
-        chunks.extend((day == "21").then_some((SECOND_CHUNK, "two")));
+        let mut files = vec![("ibdata1", "one"), ("mysql/events_errors#p0 ö.sdi", "{}")];
+        files.extend((day == "21").then_some(("undo_001", "two")));
 
-        objects.extend(with_manifest(&name, &chunks));
-        objects.extend(with_manifest(
-            &format!("{name}.sst_info"),
-            &[("sst_info.00000000000000000000", "[sst]")],
-        ));
+        objects.extend(backup_with(&name, &files));
         objects.push((format!("{name}.pitr-not-ready"), Vec::new()));
         // This key starts with the backup's prefix (`-fuller`), but is not part of the backup.
         objects.push((format!("{name}er/not-of-it"), b"other".to_vec()));
@@ -107,7 +101,8 @@ fn upload_backups(old: &S3Server) {
     old.create_bucket("pxc-a").unwrap();
     upload(old, "pxc-a/c1", objects);
     let streamed = format!("c1/{}/{SECOND_CHUNK}", backup_prefix("21"));
-    old.put("pxc-a", &streamed, b"two").unwrap();
+    old.put("pxc-a", &streamed, &payload_chunk("undo_001", 0, b"two"))
+        .unwrap();
 }
 
 /// Sets the policy `reads`, which lets its user read every object except `denied_key`.
@@ -283,8 +278,7 @@ pub(crate) fn marks_only_complete_copies_and_resumes_on_a_rerun(testbed: &Testbe
     let folder = testbed.folder("copied");
     let (old, new) = start_storages(testbed);
 
-    let unreadable = format!("c1/{}/{SECOND_CHUNK}", backup_prefix("21"));
-    allow_all_except(&old, &unreadable);
+    allow_all_except(&old, "no-such-object");
     old.create_user(READER_ACCESS_KEY, READER_SECRET_KEY, "reads")
         .unwrap();
     create_cluster(
@@ -310,6 +304,8 @@ pub(crate) fn marks_only_complete_copies_and_resumes_on_a_rerun(testbed: &Testbe
 
     // The backup of day 21 has an unreadable chunk, and that of day 22 is being deleted. Neither
     // may get its `.md5`.
+    let unreadable = format!("c1/{}/{SECOND_CHUNK}", backup_prefix("21"));
+    allow_all_except(&old, &unreadable);
     kubernetes
         .kubectl(&[
             "delete",
@@ -348,7 +344,7 @@ pub(crate) fn marks_only_complete_copies_and_resumes_on_a_rerun(testbed: &Testbe
         "{second_run:?}"
     );
 
-    for (day, object_count) in [("20", 6), ("21", 7)] {
+    for (day, object_count) in [("20", 23), ("21", 25)] {
         assert_eq!(
             assert_copies_match(&old, &new, &copy_folder, &backup_prefix(day)),
             object_count

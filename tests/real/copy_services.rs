@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
-use crate::copy_site::{CLUSTER, CopySite, upload, with_manifest};
+use crate::copy_site::{CLUSTER, CopySite, backup_with, upload};
 use crate::support::script::write_script;
 use crate::testbed::{Testbed, program};
 
@@ -17,7 +17,7 @@ fn add_backup(site: &CopySite, name: &str, content: &str) {
     upload(
         &site.old,
         "old",
-        with_manifest(&path, &[("ibdata1.0", content)]),
+        backup_with(&path, &[("ibdata1", content)]),
     );
     site.create_backup(name, &path, &Value::Null);
 }

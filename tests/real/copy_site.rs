@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use crate::copy_script::{run_copy_script, storage};
 use crate::support::script::write_script;
-use crate::support::stored_backup::{Objects, write_manifest};
+use crate::support::stored_backup::{BackupFiles, Objects};
 use crate::testbed::s3_server::{ROOT_SECRET, ROOT_USER, S3Options, S3Server};
 use crate::testbed::{Testbed, program, pxc_objects};
 
@@ -107,6 +107,13 @@ impl<'a> CopySite<'a> {
         String::from_utf8(printed.stdout).unwrap()
     }
 
+    /// Saves the script that leeward prints while it cannot reach the storage `old`.
+    pub(crate) fn write_script_without_checks(&mut self) {
+        self.old.stop();
+        self.write_script(&[]);
+        self.old.restart().unwrap();
+    }
+
     /// Runs the script, asserts its exit code, and returns its stdout and stderr.
     pub(crate) fn run_script(&self, exit_code: i32) -> String {
         let Output {
@@ -185,12 +192,12 @@ pub(crate) fn upload(
         .unwrap();
 }
 
-/// Returns the objects that xbcloud writes for these chunks: `NAME/CHUNK` for each, and `NAME.md5`.
-pub(crate) fn with_manifest(name: &str, chunks: &[(&str, &str)]) -> Objects {
-    let mut objects: Objects = chunks
+/// Returns the objects of a complete backup `name`. The first chunk of each of `files` ends with its content.
+pub(crate) fn backup_with(name: &str, files: &[(&str, &str)]) -> Objects {
+    let add_file =
+        |backup: BackupFiles, &(file, content): &(&str, &str)| backup.with_file(file, content);
+    files
         .iter()
-        .map(|&(chunk, content)| (format!("{name}/{chunk}"), content.into()))
-        .collect();
-    write_manifest(&mut objects, name);
-    objects
+        .fold(BackupFiles::new(100), add_file)
+        .objects(name)
 }

@@ -8,7 +8,8 @@ use std::path::{Path, PathBuf};
 use serde_json::{Value, json};
 
 use crate::copy_script::{run_copy_script, storage};
-use crate::copy_site::{upload, with_manifest};
+use crate::copy_site::{backup_with, upload};
+use crate::support::stored_backup::chunk_key;
 use crate::support::two_sites::{SITES, succeeded_backup};
 use crate::testbed::s3_server::{S3Options, S3Server};
 use crate::testbed::{Testbed, pxc_objects};
@@ -21,7 +22,7 @@ const LEGACY_FOLDER: &str = "new/copies/copied-sites/db/old";
 
 /// Writes a backup and a binlog whose content is the name of the site.
 fn write_backup(minio: &S3Server, folder: &str, site: &str) {
-    let mut objects = with_manifest("db-1-full", &[("ibdata1.0", site)]);
+    let mut objects = backup_with("db-1-full", &[("ibdata1", site)]);
     objects.extend(["binlog_1", "binlog_1-gtid-set"].map(|key| (key.to_owned(), site.into())));
     upload(minio, &format!("pxc/{folder}"), objects);
 }
@@ -131,10 +132,13 @@ pub(crate) fn each_restore_reads_the_data_of_its_own_cluster(testbed: &Testbed) 
 
         // `it` is the alias under which `mc` knows the server.
         for object in [
-            format!("it/{backup}/ibdata1.0"),
+            format!("it/{}", chunk_key(&backup, "ibdata1", 0)),
             format!("it/{binlogs}/binlog_1"),
         ] {
-            assert_eq!(minio.mc(&["cat", &object]).unwrap(), site);
+            assert!(
+                minio.mc(&["cat", &object]).unwrap().ends_with(site),
+                "{object}"
+            );
             let should_reuse_legacy_copy = site == "us";
             assert_eq!(
                 object.contains(LEGACY_FOLDER),

@@ -18,7 +18,8 @@ pub(crate) fn pass_their_linters(_testbed: &Testbed) {
         ("gitea", "forge.example", &workflows),
         ("gitlab", "forge.example", &gitlab_jobs),
     ] {
-        for flags in ["", "--cronjob"] {
+        for flags in ["", "--cronjob", "--accept-risk shared-secrets"] {
+            let accepted = flags.trim_start_matches("--cronjob");
             let repo = TestRepo::with_files(files(CONTEXTS));
             repo.git(&[
                 "remote",
@@ -30,11 +31,11 @@ pub(crate) fn pass_their_linters(_testbed: &Testbed) {
 
             let script = format!(
                 "set -e; leeward init --ci {forge} {flags}; {lint}
-                 leeward rbac --script --forge {forge} >rbac.sh; {shellcheck} rbac.sh
+                 leeward rbac --script --forge {forge} {accepted} >rbac.sh; {shellcheck} rbac.sh
                  echo 'drill: {{namespace: drills}}' >>leeward.yaml
-                 leeward rbac --script --forge {forge} >rbac.sh; {shellcheck} rbac.sh
+                 leeward rbac --script --forge {forge} {accepted} >rbac.sh; {shellcheck} rbac.sh
                  leeward init --forge {forge}; {kustomize} build .leeward/drill/eu
-                 leeward rbac --script --forge {forge} >rbac.sh; {shellcheck} rbac.sh"
+                 leeward rbac --script --forge {forge} {accepted} >rbac.sh; {shellcheck} rbac.sh"
             );
             let output = repo.shell_command(&script).output().unwrap();
             Run::from_output(output).success();

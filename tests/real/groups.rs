@@ -209,11 +209,15 @@ const AUTOMATION_TESTS: &[RealTest] = &[
         [OPERATOR, FLUX, MINIO]
     ),
     test!(
-        advance::operator_states::a_failed_replay_needs_a_person_until_a_backup_follows,
+        advance::operator_states::a_failed_replay_needs_a_person_until_one_takes_a_backup,
         [OPERATOR, FLUX, MINIO]
     ),
     test!(
         advance::operator_states::a_backup_that_waits_for_its_turn_is_not_stuck,
+        [OPERATOR, FLUX, MINIO]
+    ),
+    test!(
+        advance::operator_states::a_backup_whose_pod_lacks_its_secret_needs_a_person,
         [OPERATOR, FLUX, MINIO]
     ),
     test!(
@@ -259,6 +263,10 @@ const AUTOMATION_TESTS: &[RealTest] = &[
     test!(
         check::finds_each_problem_and_raises_no_false_alarm,
         [KUBERNETES, MINIO, VERSITYGW, OPERATOR_CRDS]
+    ),
+    test!(
+        accounts::are_not_created_if_a_site_lacks_admission_policies,
+        [KUBERNETES, CONTROLLER_MANAGER, OPERATOR_CRDS]
     ),
     test!(
         accounts::have_only_the_rights_that_the_repository_needs,

@@ -199,7 +199,7 @@ pub(crate) fn reads_marker(request: &Request) -> bool {
     request.method == "GET" && is_for_marker(request)
 }
 
-fn is_for_marker(request: &Request) -> bool {
+pub(crate) fn is_for_marker(request: &Request) -> bool {
     request.target.contains("/leeward-probe-")
 }
 

@@ -48,6 +48,7 @@ echo "$*" >>"$HOME/arguments"
 case "$*" in
     "--context ${UNREACHABLE-} "*) exit 1 ;;
     *'get secret'*) printf c4nary-of-the-site ;;
+    *'get --raw /apis/admissionregistration'*) echo "\"${ADMISSION_RESOURCE-validatingadmissionpolicies}\"" ;;
     *'config view'*) printf '{"server": "https://site.example"}' ;;
     *'get namespace'*) echo "${SERVER_UID-$2}" ;;
     *'get serviceaccount'*) echo "${PREVIOUS_DAYS-}" ;;
@@ -62,6 +63,11 @@ esac
 
 /// Pipes the script into a shell that has fakes of `kubectl` and `gh`.
 pub(crate) fn run_script(repo: &TestRepo, env: &[(&str, &str)]) -> Run {
+    run_script_with(repo, "", env)
+}
+
+/// Like [`run_script`], with more flags for `rbac`.
+pub(crate) fn run_script_with(repo: &TestRepo, flags: &str, env: &[(&str, &str)]) -> Run {
     let bin = repo.temp_dir().join("bin");
     std::fs::create_dir_all(&bin).unwrap();
     std::fs::write(bin.join("kubectl"), FAKE_KUBECTL).unwrap();
@@ -72,7 +78,8 @@ pub(crate) fn run_script(repo: &TestRepo, env: &[(&str, &str)]) -> Run {
         bin.display(),
         search_path().display()
     );
-    let mut shell = repo.shell_command(&format!("leeward rbac --script | PATH='{path}' sh"));
+    let mut shell =
+        repo.shell_command(&format!("leeward rbac --script {flags} | PATH='{path}' sh"));
     let run = Run::from_command(shell.envs(env.iter().copied()));
     assert!(!format!("{run:?}").contains("c4nary"), "{run:?}");
     run

@@ -35,10 +35,7 @@ pub(super) const SHORT_HELP: [ShortHelp; 19] = [
             "git_only",
         ],
         examples: &[
-            (
-                "Check every cluster, without writing anything",
-                "leeward check",
-            ),
+            ("Check every cluster and its targets", "leeward check"),
             (
                 "Save the result as a web page",
                 "leeward check --format html > check.html",

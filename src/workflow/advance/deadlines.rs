@@ -5,9 +5,10 @@
 use std::collections::BTreeMap;
 
 use jiff::{SignedDuration, Timestamp};
+use leeward_adapters::errors::to_failure;
 use leeward_adapters::forge::{Forge, comment_name};
 use leeward_core::advance::controller::{Deadline, Step};
-use leeward_core::advance::{AdvanceState, Reason};
+use leeward_core::advance::{AdvanceState, Progress, Reason};
 use leeward_core::model::finding::ids;
 use leeward_core::model::incident::Stage;
 use leeward_core::report::{ClusterProgress, reminder_comment};
@@ -15,6 +16,7 @@ use leeward_core::report::{ClusterProgress, reminder_comment};
 use super::holds::find_open_pull;
 use super::run_log::RunLog;
 use super::snapshot::Snapshot;
+use super::subject::Subject;
 use super::task::{Deadlines, Task};
 use super::test_backups::write_records;
 
@@ -25,7 +27,7 @@ const COMMENT_KIND: &str = "reminder";
 const MIN_WAIT_FOR_REMINDER: SignedDuration = SignedDuration::from_mins(30);
 
 /// Returns a report entry for each cluster that has missed its deadline, unless one of the
-/// cluster's tasks already fails the run.
+/// cluster's tasks already fails the run, and for each whose deadline cannot be recorded.
 pub(super) fn enforce_all(
     snapshot: &Snapshot<'_>,
     deadlines: &Deadlines<'_>,
@@ -39,17 +41,38 @@ pub(super) fn enforce_all(
     let mut alarms = Vec::new();
     for own in tasks.chunk_by(|first, second| first.cluster.id == second.cluster.id) {
         let deadline = &deadlines[&own[0].cluster.id];
-        // Only warn if the start of the deadline cannot be recorded, because moving the backups
-        // must not depend on that annotation.
-        if !snapshot.request.is_dry_run
-            && let Err(error) = write_records(snapshot, own[0].subject, &deadline.records)
-        {
-            let error = error.context("`alarmAfterMinutes` may have no effect");
-            log.warn(ids::INTEGRITY_NOT_CHECKED, &error);
-        }
+        alarms.extend(record_start(snapshot, deadline, own[0].subject, log));
         alarms.extend(report_alarm(snapshot, deadline, own));
     }
     alarms
+}
+
+/// Records or clears the start of a deadline. Returns an entry that fails the run if the start
+/// cannot be recorded, because later runs would then count from zero and never raise the alarm.
+fn record_start(
+    snapshot: &Snapshot<'_>,
+    deadline: &Deadline,
+    subject: &Subject<'_>,
+    log: &mut RunLog,
+) -> Option<ClusterProgress> {
+    if snapshot.request.is_dry_run {
+        return None;
+    }
+    let error = write_records(snapshot, subject, &deadline.records).err()?;
+
+    let mut records = deadline.records.iter();
+    if records.all(|record| record.times.is_empty()) {
+        let error = error.context("the next deadline may pass too early");
+        log.warn(ids::INTEGRITY_NOT_CHECKED, &error);
+        return None;
+    }
+    let failure = to_failure(&error);
+    let message = format!(
+        "`alarmAfterMinutes` cannot be enforced: {}",
+        failure.message
+    );
+    let progress = Progress::new(Reason::RequestFailed, message).hints(failure.hint);
+    Some(Task::new(subject, Step::Report(progress)).into_report(snapshot))
 }
 
 /// `tasks` are those of one cluster.

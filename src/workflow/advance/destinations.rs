@@ -121,5 +121,7 @@ fn prepare_test<'a>(
         cluster,
         live: subject.live.as_ref(),
         destinations,
+        // The branch has chosen the folder, and nobody has reviewed it.
+        writes: false,
     })
 }

@@ -61,7 +61,7 @@ impl Observer<'_> {
                 Fact::Diagnosis(storage) => diagnoses.push(DiagnosisRef { cluster, storage }),
                 Fact::StoredData(backup) => buckets.push((cluster, backup)),
                 Fact::Restores => restored.push(cluster),
-                Fact::FailedPods => jobs.push(cluster),
+                Fact::BackupJobs => jobs.push(cluster),
                 Fact::CollectorEndpoint => collectors.push(cluster),
                 Fact::SettledSpec => settings.push(cluster),
                 Fact::Targets(query) => queries.push((cluster, query)),
@@ -93,7 +93,7 @@ impl Observer<'_> {
 
         verification::verify_stages(self, stages);
         restores::list_restores(self, restored);
-        workloads::count_failed_pods(self, &jobs);
+        workloads::read_backup_jobs(self, &jobs);
         workloads::read_collector_endpoints(self, &collectors);
         self.diagnose(diagnoses);
         stored_data::read_buckets(self, &buckets);

@@ -2,7 +2,7 @@
 
 use leeward_core::model::cluster::Cluster;
 use leeward_core::model::incident::{Action, Stage};
-use leeward_core::plan::StorageScope;
+use leeward_core::plan::{Delivery, StorageScope};
 use leeward_core::render::overlay::ActivationMethod;
 use leeward_core::report::{DiagnosisFilter, DiagnosisReport};
 use leeward_core::suggestion::{Arguments, Flag, Subcommand, SuggestedCommand};
@@ -252,6 +252,8 @@ impl ProposalSpec<'_> {
                 credentials: None,
                 ca_file: None,
             },
+            delivery: Delivery::Reviewed,
+            accepted_risks: Vec::new(),
             flags: self.flags(snapshot, clusters.iter().copied()),
         })
     }

@@ -259,7 +259,7 @@ impl<'a> Snapshot<'a> {
     }
 
     pub(super) fn reads_secrets(&self) -> bool {
-        (self.request.reads_secrets).unwrap_or(self.config().read_secrets)
+        (self.request.reads_secrets).unwrap_or(self.config().reads_secrets())
     }
 
     /// Returns whether a probe may write a test object.
@@ -269,7 +269,7 @@ impl<'a> Snapshot<'a> {
 
     /// Returns whether a suggested command needs a flag to read Secrets as this run does.
     pub(super) fn needs_secrets_flag(&self) -> bool {
-        self.reads_secrets() && !self.config().read_secrets
+        self.reads_secrets() && !self.config().reads_secrets()
     }
 
     pub(super) fn access(&self, cluster: &Cluster) -> KubeOptions {

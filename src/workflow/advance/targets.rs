@@ -102,6 +102,7 @@ pub(super) fn probe_targets(
                     destinations: storages
                         .map(|storage| Destination { name, storage })
                         .collect(),
+                    writes: snapshot.may_write_probe(),
                 });
             }
         }

@@ -337,6 +337,7 @@ impl CopyPlanner<'_> {
             to,
             name: object_prefix,
             has_gap: backup.pitr_ready == Some(false),
+            is_verified: false,
             damage: String::new(),
             pitr: None,
         });

@@ -1,4 +1,4 @@
-//! Checks the sources of a copy script, for `--copy-to --read-secrets`.
+//! Checks the sources of a copy script.
 //!
 //! The script cannot compare GTID sets, so this module does that and writes the result into the
 //! script, with a digest of the binlogs that it checked. The script adds `pitr` to a restore
@@ -53,7 +53,8 @@ pub(super) fn check_sources(
         // The binlogs that are still being collected are not copied.
         result.binlogs.retain(|check| !check.active);
 
-        if !result.is_complete() {
+        copy.is_verified = result.is_complete();
+        if !copy.is_verified {
             notes.push(format!("Backup `{name}` is {}", result.data));
             copy.damage = result.damage().unwrap_or_default();
         } else if !storages.is_empty() {

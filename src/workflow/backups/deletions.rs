@@ -5,6 +5,7 @@ use std::path::absolute;
 use jiff::Timestamp;
 use leeward_adapters::kubernetes::KubeOptions;
 use leeward_core::backups::{DeletionPlan, IncidentFacts};
+use leeward_core::failure::Failure;
 use leeward_core::model::cluster::ClusterId;
 use leeward_core::render::deletion::DeletionScript;
 use leeward_core::report::DeletionsReport;
@@ -28,6 +29,7 @@ pub(super) struct Deletions {
 
 /// # Errors
 /// Refuses a value of `--delete-script` that selects no Backup, and an environment in which the script is unsafe.
+/// Fails if a Restore that was not read may need what the script would delete.
 pub(super) fn review(
     workspace: &Workspace,
     request: &BackupsRequest,
@@ -54,7 +56,11 @@ pub(super) fn review(
     };
 
     let mut reader = DeletionReader::new(live, &connected.client, incidents, checker, now);
-    let has_all_restores = request.delete_script.is_some() && reader.read_foreign_restores();
+    let mut unread_sites = Vec::new();
+    if request.delete_script.is_some() {
+        let contexts = list_other_contexts(workspace, connected)?;
+        unread_sites = reader.read_foreign_restores(workspace.sites(), &contexts);
+    }
     let given_up = request.delete_script.as_deref().unwrap_or_default();
     let mut plan = reader.review_backups(&request.storages, given_up)?;
     notes.extend(reader.restore_error().map(|error| error.message.clone()));
@@ -75,7 +81,7 @@ pub(super) fn review(
             }
         }
         let (text, caveats) =
-            render_script(workspace, request, connected, live, &plan, has_all_restores)?;
+            render_script(workspace, request, connected, live, &plan, &unread_sites)?;
         script = Some(text);
         // Show the caveats in the terminal too, because the script is usually redirected to a file.
         notes.extend(caveats);
@@ -90,6 +96,20 @@ pub(super) fn review(
         script,
         notes,
     })
+}
+
+/// Returns the contexts that `leeward.yaml` names, except that of the cluster.
+fn list_other_contexts<'a>(
+    workspace: &'a Workspace,
+    connected: &ConnectedCluster,
+) -> anyhow::Result<Vec<&'a str>> {
+    if !workspace.has_repository() {
+        return Ok(Vec::new());
+    }
+    let contexts = workspace.config()?.list_contexts().into_iter();
+    Ok(contexts
+        .filter(|context| Some(*context) != connected.client.context())
+        .collect())
 }
 
 fn read_incidents(
@@ -123,7 +143,7 @@ fn render_script(
     connected: &ConnectedCluster,
     live: &LiveCluster,
     plan: &DeletionPlan,
-    has_all_restores: bool,
+    unread_sites: &[Failure],
 ) -> anyhow::Result<(String, Vec<String>)> {
     // The script may run in another directory.
     let access = KubeOptions {
@@ -137,7 +157,7 @@ fn render_script(
 
     let script = DeletionScript {
         plan,
-        has_all_restores,
+        unread_sites,
         cluster: &live.state,
         spec: &live.spec,
         server: &connected.client.describe(),
@@ -148,6 +168,7 @@ fn render_script(
         .filter_map(|(name, _)| name.into_string().ok())
         .collect();
     script.check_environment(&variable_names)?;
+    script.check_restores(&request.accepted_risks)?;
 
     Ok((script.render()?, script.list_caveats()))
 }
@@ -163,7 +184,10 @@ fn script_command(
         .flag(Flag::CLUSTER, &live.selector)
         .append(&Flag::STORAGE.with_each(&request.storages))
         .append(&access.to_flags());
-    let command = repository.apply_to(command).switch(Flag::READ_SECRETS);
+    let command = repository
+        .apply_to(command)
+        .switch(Flag::READ_SECRETS)
+        .append(&Flag::ACCEPT_RISK.with_each(&request.accepted_risks));
     match request.delete_script.as_deref() {
         None | Some([]) => command.switch(Flag::DELETE_SCRIPT),
         Some(names) => command.flag(Flag::DELETE_SCRIPT, names.join(",")),

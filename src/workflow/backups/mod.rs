@@ -143,15 +143,13 @@ fn report_cluster(
             copy::plan_copies(request, live, state, spec, &retained, &destination, now)?;
         let endpoints =
             LocalEndpoints::parse(&request.endpoints, target, &copies, spec, &retained)?;
-        if request.reads_secrets {
-            let (local_spec, retained) = endpoints.apply_to_objects(spec, &retained);
-            notes.extend(copy_check::check_sources(
-                &mut copies,
-                storages.with_spec(&local_spec),
-                new_checker(),
-                &retained,
-            ));
-        }
+        let (local_spec, local_retained) = endpoints.apply_to_objects(spec, &retained);
+        notes.extend(copy_check::check_sources(
+            &mut copies,
+            storages.with_spec(&local_spec),
+            new_checker(),
+            &local_retained,
+        ));
         let local = endpoints.apply_to_script(&mut copies);
 
         for reason in &copies.skip_messages {

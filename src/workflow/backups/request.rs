@@ -15,6 +15,8 @@ pub(crate) struct BackupsRequest {
     /// Set to print the deletion script. The list names the Backups that the user wants to delete
     /// although they would otherwise be kept.
     pub(crate) delete_script: Option<Vec<String>>,
+    /// The ids of the findings that do not stop the deletion script.
+    pub(crate) accepted_risks: Vec<String>,
     /// For a copy: the addresses at which this machine reaches storages, as `[STORAGE=]URL`.
     pub(crate) endpoints: Vec<String>,
     /// Whether to use the keys in the cluster's Secrets, to measure the size of each backup or to

@@ -117,7 +117,7 @@ impl<'a> Checker<'a> {
             .append(&cluster.access.to_flags())
             .switch_if(
                 Flag::READ_SECRETS,
-                self.request.reads_secrets && !self.rehearsal.config.read_secrets,
+                self.request.reads_secrets && !self.rehearsal.config.reads_secrets(),
             );
         self.request.repository.apply_to(command)
     }

@@ -109,10 +109,20 @@ impl Checker<'_> {
     ) -> Result<ReadCluster, Unchecked> {
         let config = &self.rehearsal.config;
         let Some(flags) = &self.request.access else {
-            let hint = "add `--context NAME`, or name the contexts in leeward.yaml";
+            if self.request.waived.sites {
+                let hint = "to read the site, replace `--git-only` with `--context NAME`";
+                return Err(Unchecked {
+                    hint: (!config.has_contexts()).then(|| hint.into()),
+                    ..Unchecked::new(ErrorReason::NotRequested, "only Git was read")
+                });
+            }
+            let hint = "add `--kubeconfig FILE`, or `--git-only` to check only the repository";
             return Err(Unchecked {
-                hint: (!config.has_contexts()).then(|| hint.into()),
-                ..Unchecked::new(ErrorReason::NotRequested, "only Git was read")
+                hint: Some(hint.into()),
+                ..Unchecked::new(
+                    ErrorReason::CannotTell,
+                    "there is no kubeconfig, so no site was read",
+                )
             });
         };
 

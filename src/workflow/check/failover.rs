@@ -4,15 +4,18 @@ use jiff::civil::Date;
 use leeward_adapters::s3::TlsTrust;
 use leeward_core::integrity::Unchecked;
 use leeward_core::model::backup::Storage;
+use leeward_core::model::evidence::Trust;
 use leeward_core::readiness::{
     CheckKind, CheckResult, KeyExpiry, OutageRehearsal, ProvenRecovery, Readiness,
-    check_certificate, check_key_expiry, check_missing_target, check_source, check_storage_class,
-    check_target_choice, check_write, discount_service_probe,
+    check_certificate, check_controller, check_key_expiry, check_missing_target, check_source,
+    check_storage_class, check_target_choice, check_write, discount_service_probe,
+    warn_excluded_from_flux,
 };
 use leeward_core::suggestion::{Flag, Hint};
 
 use super::checker::Checker;
 use super::read_cluster::ReadCluster;
+use super::request::TestWrites;
 use crate::workflow::recovery::RehearsedCluster;
 use crate::workflow::shared::probes::{ProbedStorage, SECRET_ACCESS_HINT, report_unsent_probe};
 
@@ -69,6 +72,11 @@ impl FailoverCheck<'_> {
         }
         let new_keys = self.checker.new_keys.get(&cluster.id);
         results.extend(new_keys.into_iter().flatten().cloned());
+        results.extend(check_controller(outages));
+        if let Ok(live) = &self.live {
+            let exclusion = warn_excluded_from_flux(&live.cluster.state);
+            results.extend(exclusion.map(|finding| CheckKind::Source.failed_by(&finding)));
+        }
         results.push(source);
         results
     }
@@ -130,9 +138,26 @@ impl FailoverCheck<'_> {
                 results.extend(BUCKET_CHECKS.map(|check| check.not_checked(message)));
             } else {
                 results.extend(self.check_bucket(&outage.target, storage));
+                if self.is_same_server(&outage.storage, storage) {
+                    results.retain(|result| result.check != CheckKind::Target);
+                    results.push(outage.report_same_server());
+                }
             }
         }
         results
+    }
+
+    /// Returns whether `target` is on the server of the storage `source`, under another host name.
+    fn is_same_server(&mut self, source: &str, target: &Storage) -> bool {
+        let Ok(live) = &mut self.live else {
+            return false;
+        };
+        let Some(source) = live.cluster.spec.storages.get(source).cloned() else {
+            return false;
+        };
+        self.checker
+            .prober
+            .is_same_server(live.storages(), &source, target)
     }
 
     fn check_objects(&mut self, recovery: &ProvenRecovery) -> Vec<CheckResult> {
@@ -160,7 +185,7 @@ impl FailoverCheck<'_> {
                 check.cannot_tell(message).hint(SECRET_ACCESS_HINT)
             } else {
                 check
-                    .not_checked(message)
+                    .trusted(Trust::NoKeys, message)
                     .hint(Hint::switch(Flag::READ_SECRETS))
             }]
         })
@@ -181,7 +206,11 @@ impl FailoverCheck<'_> {
 
         let probed = match &mut self.live {
             Ok(live) => prober
-                .probe(live.storages(), storage, request.writes_test_object)
+                .probe(
+                    live.storages(),
+                    storage,
+                    request.writes != TestWrites::Nothing,
+                )
                 .map_err(|error| report_unsent_probe(CheckKind::Access, target, error)),
             Err(obstacle) => Err(CheckKind::Access.prevented_by(obstacle)),
         };
@@ -195,12 +224,6 @@ impl FailoverCheck<'_> {
         let mut results = Vec::new();
         if let Ok(probed) = &probed {
             results.extend(check_write(target, &probed.log));
-            if request.writes_test_object && results.is_empty() {
-                results.push(CheckResult {
-                    check: CheckKind::Write,
-                    ..access.clone()
-                });
-            }
             results.extend(self.check_certificates(target, probed));
         }
         match &probed {
@@ -240,7 +263,12 @@ impl FailoverCheck<'_> {
         }
 
         let Some(validity) = probed.log.certificate else {
-            return vec![check.not_checked(format!("the certificate of `{target}` was not read"))];
+            let message = format!("the certificate of `{target}` was not read");
+            // The TLS client has verified it, but does not show it behind an `https://` proxy.
+            return vec![match probed.log.proxy() {
+                Some(_) => check.trusted(Trust::Unsupported, message),
+                None => check.not_checked(message),
+            }];
         };
         let mut results = vec![check_certificate(
             &format!("the certificate of `{target}`"),

@@ -10,6 +10,7 @@ use leeward_core::readiness::{CheckKind, CheckResult, check_forge_token};
 use leeward_core::suggestion::{Arguments, Flag, Hint};
 
 use super::CheckRequest;
+use super::request::TestWrites;
 use crate::state::settings::Settings;
 use crate::workflow::shared::forges;
 
@@ -83,7 +84,7 @@ fn check_push(
     now: Timestamp,
 ) -> CheckResult {
     let check = CheckKind::Forge;
-    if !request.writes_test_object {
+    if request.writes != TestWrites::Everything {
         let flags = Arguments::new()
             .switch(Flag::WRITE_PROBE)
             .switch_if(Flag::READ_SECRETS, !request.reads_secrets);

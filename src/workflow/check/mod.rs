@@ -10,7 +10,8 @@
 //! `advance` runs steps 1 and 3 before it proposes a failover. `forge` checks its token and its
 //! push, and `new_keys` its replacement of a key. `drills` reads the results of `leeward drill`.
 //!
-//! Nothing is written, unless the request asks for test objects, a test branch and test keys.
+//! It writes and deletes a test object on each target. The request can also ask for a test branch and
+//! test keys.
 
 mod checker;
 mod cluster;
@@ -33,7 +34,7 @@ use crate::state::Workspace;
 use crate::workflow::recovery::{RehearsedCluster, rehearse};
 use crate::workflow::shared::probes::{RunClock, map_by_server};
 use checker::Checker;
-pub(crate) use request::CheckRequest;
+pub(crate) use request::{CheckRequest, TestWrites};
 
 pub(crate) fn run(request: &CheckRequest, now: Timestamp) -> anyhow::Result<CheckReport> {
     let clock = RunClock::start(now);
@@ -67,6 +68,13 @@ pub(crate) fn run(request: &CheckRequest, now: Timestamp) -> anyhow::Result<Chec
 
     let findings = findings.iter().map(FindingReport::new).collect();
     let base = rehearsal.base;
-    let readiness = ReadinessReport::new(clusters, findings, base.name, base.commit.id, now);
+    let readiness = ReadinessReport::new(
+        clusters,
+        findings,
+        base.name,
+        base.commit.id,
+        now,
+        request.waived,
+    );
     Ok(CheckReport::new(readiness, drills))
 }

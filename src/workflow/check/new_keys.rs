@@ -10,6 +10,7 @@ use leeward_core::model::cluster::{Cluster, ClusterId};
 use leeward_core::readiness::{KeyRehearsal, has_key_settings};
 
 use super::checker::{Checker, KeyResults};
+use super::request::TestWrites;
 use crate::workflow::keys::{
     KeyAction, KeyHolders, KeyReplacement, KeySettings, KeyUsers, RotationOptions,
 };
@@ -143,6 +144,7 @@ impl<'a> KeyCheck<'a> {
             },
         };
         let now = checker.clock.now();
-        replacement.rehearse(checker.workspace, git, request.writes_test_object, now)
+        let creates_key = request.writes == TestWrites::Everything;
+        replacement.rehearse(checker.workspace, git, creates_key, now)
     }
 }

@@ -2,7 +2,8 @@
 
 use leeward_adapters::kubernetes::KubeOptions;
 use leeward_core::model::incident::Stage;
-use leeward_core::plan::StorageScope;
+use leeward_core::plan::{Delivery, StorageScope};
+use leeward_core::readiness::WaivedReads;
 use leeward_core::render::overlay::ActivationMethod;
 use leeward_core::suggestion::{Flag, Subcommand, SuggestedCommand};
 use leeward_kustomize::restrict::Restrictor;
@@ -30,7 +31,18 @@ pub(crate) struct CheckRequest {
     /// With `None`, neither sites nor storages are contacted.
     pub(crate) access: Option<KubeOptions>,
     pub(crate) reads_secrets: bool,
-    pub(crate) writes_test_object: bool,
+    pub(crate) writes: TestWrites,
+    pub(crate) waived: WaivedReads,
+}
+
+/// What a check may create and delete again.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum TestWrites {
+    Nothing,
+    /// A test object on each target.
+    Objects,
+    /// Also a test branch and test keys.
+    Everything,
 }
 
 impl CheckRequest {
@@ -67,6 +79,8 @@ impl CheckRequest {
             access: self.access.clone(),
             // The probes test the keys, so the planner needs none.
             keys: KeyOptions::default(),
+            delivery: Delivery::Shown,
+            accepted_risks: Vec::new(),
             flags: RecoveryFlags::default(),
         }
     }

@@ -4,7 +4,7 @@ use leeward_adapters::kubernetes::{ReadDetail, ReadRequest};
 use leeward_core::model::observed::RestoreObject;
 use leeward_core::model::version::Version;
 use leeward_core::preview::restore::{BucketEvidence, RestoreEvidence};
-use leeward_core::readiness::{RestoreRehearsal, check_interrupted_restore};
+use leeward_core::readiness::{RestoreRehearsal, check_past_restores};
 use leeward_core::suggestion::Subcommand;
 
 use super::checker::Checker;
@@ -31,8 +31,7 @@ pub(super) fn rehearse_live(
     evidence.restores = live.cluster.list_restores(&live.client);
     let objects = evidence.restores.iter().flatten();
     let restores: Vec<RestoreObject> = objects.map(RestoreObject::from_value).collect();
-    let interrupted =
-        check_interrupted_restore(&restores, &live.cluster.state, &live.cluster.backups);
+    let past_problem = check_past_restores(&restores, &live.cluster.state, &live.cluster.backups);
 
     // Read the Secrets and the bucket only for a backup that is complete and was fully checked. For
     // any other backup, either this run may not read Secrets, or another check has already reported
@@ -65,7 +64,7 @@ pub(super) fn rehearse_live(
     let diagnose = checker.command(Subcommand::Diagnose, &live.cluster);
     let results = results
         .into_iter()
-        .chain(interrupted)
+        .chain(past_problem)
         .map(|result| result.fallback_hint(diagnose.clone()));
     outcome.add((results.collect(), warnings));
 }

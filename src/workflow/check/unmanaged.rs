@@ -9,10 +9,11 @@ use leeward_adapters::threads::parallel;
 use leeward_core::failure::FailureKind;
 use leeward_core::integrity::Unchecked;
 use leeward_core::model::backup::Storage;
+use leeward_core::model::evidence::Trust;
 use leeward_core::model::finding::{Finding, ids};
 use leeward_core::model::live::{ErrorReason, ReadResult};
 use leeward_core::model::object::ObjectId;
-use leeward_core::readiness::{CheckKind, CheckResult, missing_schedule};
+use leeward_core::readiness::{CheckKind, CheckResult, Readiness, missing_schedule};
 use leeward_core::report::{ClusterIdentity, ClusterReadiness, FindingReport};
 use leeward_core::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand, placeholder};
 
@@ -32,12 +33,7 @@ use crate::workflow::shared::probes::Prober;
 /// file that matches none of these clusters.
 pub(super) fn check(checker: &Checker<'_>, warnings: &mut Vec<Finding>) -> Vec<ClusterReadiness> {
     let survey = &checker.rehearsal.survey;
-    let (remotes, mut sources): (Vec<&UnreadSource>, Vec<_>) = checker
-        .rehearsal
-        .unread
-        .iter()
-        .partition(|source| matches!(source.reason, UnreadReason::Remote(_)));
-    warnings.extend(remotes.into_iter().map(UnreadSource::to_finding));
+    let mut sources: Vec<&UnreadSource> = checker.rehearsal.unread.iter().collect();
     warnings.extend(survey.warnings.iter().cloned());
     for site in &survey.unlisted {
         if is_listing_required(checker, site) {
@@ -96,14 +92,16 @@ fn describe_source(checker: &Checker<'_>, source: &UnreadSource) -> ClusterReadi
         let mut unlisted = checker.rehearsal.survey.unlisted.iter();
         unlisted.any(|site| site.context == config.clusters[&path].context)
     };
+    let is_undeployed = checker.rehearsal.survey.is_complete
+        && matches!(
+            source.reason,
+            UnreadReason::Unmanaged(_) | UnreadReason::Unowned
+        );
     let plan = match &source.reason {
-        UnreadReason::Unmanaged(_) | UnreadReason::Unowned
-            if checker.rehearsal.survey.is_complete =>
-        {
+        _ if is_undeployed => {
+            let message = format!("nothing deploys `{path}` on the sites that were listed");
             check
-                .not_checked(format!(
-                    "nothing deploys `{path}` on the sites that were listed"
-                ))
+                .trusted(Trust::OtherTool, message)
                 .hint(source.undeployed_hint())
         }
         _ if source.may_name_live_cluster(config) && is_on_unlisted_site() => {
@@ -153,7 +151,10 @@ fn describe_source(checker: &Checker<'_>, source: &UnreadSource) -> ClusterReadi
 
     let message = "leeward builds no cluster from this source";
     let mut results = restore::CHECKS
-        .map(|check| check.not_checked(message))
+        .map(|check| CheckResult {
+            trust: plan.trust,
+            ..check.not_checked(message)
+        })
         .to_vec();
     if let UnreadReason::Unmanaged(cluster) = &source.reason
         && cluster.has_disabled_backups()
@@ -190,15 +191,26 @@ fn check_watched(
         .switch(Flag::MANUAL)
         .append(&watched.to_flags());
     let plan = CheckKind::Plan
-        .not_checked(watched.describe_source())
+        .trusted(Trust::OtherTool, watched.describe_source())
         .hint(watched.source_hint().unwrap_or_else(|| by_hand.into()));
     let mut results = vec![plan];
     results.extend(checker.check_token(&watched.live.access));
 
-    let mut live = match connect(checker, watched) {
+    // If nothing in the repository names the cluster, it may belong to another team. The jobs have no
+    // rights in its namespace, and must not fail for lack of them.
+    let config = &checker.rehearsal.config;
+    let is_foreign = watched.files.is_empty() && config.own_context(&watched.id).is_none();
+    let excuse = |mut result: CheckResult| {
+        if is_foreign && result.state == Readiness::NotChecked {
+            result.trust = Some(Trust::OtherTool);
+        }
+        result
+    };
+
+    let mut live = match connect(checker, watched, is_foreign) {
         Ok(live) => live,
         Err(obstacle) => {
-            results.extend(restore::CHECKS.map(|check| check.prevented_by(&obstacle)));
+            results.extend(restore::CHECKS.map(|check| excuse(check.prevented_by(&obstacle))));
             return ClusterReadiness::new(identity, results);
         }
     };
@@ -208,11 +220,11 @@ fn check_watched(
         restore::check_live(checker, &mut live, None)
     };
 
-    let mut operator = Operator::from_config(&checker.rehearsal.config, &watched.id);
+    let mut operator = Operator::from_config(config, &watched.id);
     outcome.add(operator.check_live(checker, &mut live));
     rehearse_live(checker, &mut live, operator.version, &mut outcome);
 
-    results.extend(outcome.results);
+    results.extend(outcome.results.into_iter().map(excuse));
     if let Some(problem) = check_paused_binlogs(checker, watched) {
         results.retain(|result| result.check != CheckKind::Binlogs || result.state.is_problem());
         results.push(problem);
@@ -224,13 +236,16 @@ fn check_watched(
     }
 }
 
-fn connect(checker: &Checker<'_>, watched: &WatchedCluster) -> Result<ReadCluster, Unchecked> {
+/// A forbidden list of Backups is no failure if the cluster `is_foreign`, and so may be another team's.
+fn connect(
+    checker: &Checker<'_>,
+    watched: &WatchedCluster,
+    is_foreign: bool,
+) -> Result<ReadCluster, Unchecked> {
     let live = &watched.live;
     let backups = live.backups.clone().map_err(|error| Unchecked {
-        // The cluster may belong to another team, so a forbidden list of Backups counts as not
-        // checked instead of as a failure.
         reason: match error.reason {
-            ErrorReason::Forbidden => ErrorReason::NotRequested,
+            ErrorReason::Forbidden if is_foreign => ErrorReason::NotRequested,
             _ => ErrorReason::CannotTell,
         },
         message: error.message,

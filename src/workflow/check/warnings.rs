@@ -3,8 +3,8 @@
 
 use leeward_core::model::finding::Finding;
 use leeward_core::readiness::{
-    ProvenRecovery, warn_ambiguous_target, warn_drift, warn_excluded_from_flux,
-    warn_failing_backups, warn_target_on_own_server,
+    ProvenRecovery, warn_ambiguous_target, warn_drift, warn_failing_backups,
+    warn_target_on_own_server,
 };
 use leeward_core::suggestion::Subcommand;
 
@@ -40,7 +40,6 @@ pub(super) fn collect(
         let declared = &rehearsed.cluster;
         warnings.extend(warn_drift(declared, &live.spec, &live.state.cr_version));
         let state = &live.state;
-        warnings.extend(warn_excluded_from_flux(state));
         let warning =
             warn_failing_backups(state, &live.backups, &live.spec, checker.clock.started_at);
         warnings.extend(

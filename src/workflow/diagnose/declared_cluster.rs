@@ -66,7 +66,7 @@ impl ClusterDiagnosis<'_> {
             identity_note: None,
         };
 
-        let needs_secrets_flag = self.reads_secrets && !fleet.config().read_secrets;
+        let needs_secrets_flag = self.reads_secrets && !fleet.config().reads_secrets();
         let options = DiagnosisOptions {
             subject: DiagnosisSubject {
                 clusters: vec![id.to_string()],

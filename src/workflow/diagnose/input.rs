@@ -39,7 +39,7 @@ pub(super) struct LogInput {
 enum LogReader {
     Stdin,
     File(PathBuf),
-    Probe(ProbeLog),
+    Probe(Box<ProbeLog>),
 }
 
 impl LogInput {
@@ -82,7 +82,7 @@ impl LogInput {
     pub(super) fn from_probe(name: &str, log: ProbeLog) -> Self {
         Self {
             name: name.to_owned(),
-            reader: LogReader::Probe(log),
+            reader: LogReader::Probe(Box::new(log)),
             origin: None,
             is_from_user: false,
         }
@@ -110,7 +110,7 @@ impl LogInput {
     /// Returns the log if it comes from a probe, in this run or in a saved bundle.
     fn probe_log(&self) -> anyhow::Result<Option<ProbeLog>> {
         match &self.reader {
-            LogReader::Probe(log) => Ok(Some(log.clone())),
+            LogReader::Probe(log) => Ok(Some(ProbeLog::clone(log))),
             // A user's file is never a probe log, whatever its name is.
             LogReader::File(_) if !self.is_from_user && is_probe(&self.name) => {
                 let mut bytes = Vec::new();

@@ -14,7 +14,7 @@ use leeward_core::model::finding::ids;
 use leeward_core::model::incident::{Action, Stage};
 use leeward_core::model::new_key::{NewKey, fingerprint};
 use leeward_core::model::path::RepoPath;
-use leeward_core::plan::StorageScope;
+use leeward_core::plan::{self, StorageScope};
 use leeward_core::render::overlay::ActivationMethod;
 use leeward_core::report::{DiagnosisFilter, KeyOperation, abbreviate_list};
 use leeward_core::suggestion::{Flag, Hint, Subcommand, SuggestedCommand};
@@ -319,6 +319,8 @@ impl Rotation<'_> {
 
         Ok(RecoveryRequest {
             repository: self.context.settings.repository.clone(),
+            delivery: plan::Delivery::Reviewed,
+            accepted_risks: Vec::new(),
             flags: RecoveryFlags {
                 settings: Flag::STORAGE
                     .with(&self.context.scope.name)

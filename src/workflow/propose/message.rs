@@ -1,7 +1,7 @@
 //! The commit message of a proposal. Later runs recognize leeward's commits by its trailers.
 
 use leeward_core::model::incident::{Action, Stage};
-use leeward_core::plan::Plan;
+use leeward_core::plan::{Plan, is_obstacle};
 use leeward_core::redact::Resolved;
 
 use crate::workflow::recovery::{Recovery, RecoveryRequest, build_report};
@@ -16,6 +16,10 @@ pub(super) fn commit_message(recovery: &Recovery, request: &RecoveryRequest) -> 
 
     let creator = (recovery.key_creator.as_ref())
         .map_or_default(|digest| format!("Leeward-Key-Creator: {digest}\n"));
+    let mut findings = plan.clusters.iter().flat_map(|planned| &planned.findings);
+    let obstacle = findings
+        .find(|finding| is_obstacle(finding))
+        .map_or_default(|finding| format!("Leeward-Obstacle: {}\n", finding.id));
 
     format!(
         "{subject}\n\n\
@@ -27,7 +31,7 @@ pub(super) fn commit_message(recovery: &Recovery, request: &RecoveryRequest) -> 
          Leeward-Clusters: {ids}\n\
          Leeward-Base: {base}\n\
          Leeward-Version: {version}\n\
-         {creator}",
+         {creator}{obstacle}",
         subject = build_report(recovery, request).title(),
         reason = describe_reason(plan).replace(char::is_control, " "),
         names = recovery.cluster_names.join(", "),

@@ -19,6 +19,7 @@ use jiff::Timestamp;
 use leeward_adapters::errors::to_external_failure;
 use leeward_adapters::forge::PullRequestState;
 use leeward_adapters::git::Signing;
+use leeward_core::model::incident::Stage;
 use leeward_core::redact;
 use leeward_core::suggestion::{Flag, Hint, Subcommand, SuggestedCommand};
 
@@ -136,7 +137,13 @@ pub(crate) fn publish_with_key(
     // revision while `push_recovery` runs.
     let requested_base = request.repository.base.take();
     let remote_base = resolve_remote_base(&remote, requested_base.as_deref(), push)?;
-    let fetched = workspace.with_base(&remote_base);
+    // Only the history shows which folders earlier incidents have used for their binlogs.
+    let fetched = if request.incident.stage == Stage::Protect && repository.is_shallow() {
+        remote.deepen(&remote_base)?;
+        Workspace::new(&request.repository, request.build).with_base(&remote_base)
+    } else {
+        workspace.with_base(&remote_base)
+    };
     request.repository.base = Some(remote_base);
     let PushResult {
         mut recovery,

@@ -4,8 +4,8 @@
 //!
 //! 1. `base` takes the roots (the deployed folders) from the base, the Git revision to start from.
 //! 2. `selection` decides on the clusters, the failed storage, the target and the incident.
-//! 3. `inputs` and `evidence` collect the data for the planner, [`leeward_core::plan`], and check its
-//!    result against the live clusters.
+//! 3. `inputs` and `evidence` collect the data for the planner, [`leeward_core::plan`].
+//!    `stage_planner` runs it, and checks its result against the live clusters.
 //! 4. `overlay` or `cleanup` renders the files and *proves* them: it builds the result and compares
 //!    it with the plan.
 //! 5. `checks` looks for effects on other clusters.
@@ -32,6 +32,7 @@ mod report;
 mod request;
 mod rerun;
 mod selection;
+mod stage_planner;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -44,7 +45,7 @@ use leeward_core::model::cluster::ClusterId;
 use leeward_core::model::finding::Finding;
 use leeward_core::model::incident::Stage;
 use leeward_core::model::path::RepoPath;
-use leeward_core::plan::{self, Plan};
+use leeward_core::plan::Plan;
 
 use crate::state::Workspace;
 use crate::state::changes::with_changes;
@@ -54,7 +55,6 @@ use base::{BuiltRoot, PlanContext};
 use checks::assumptions::{note_unread_roots, warn_assumed_storage, warn_unset_variables};
 use checks::branch::list_branch_heads;
 use checks::charts::prove_with_charts;
-use checks::installations::add_installation_findings;
 use checks::left_behind::find_left_behind;
 use checks::neighbours::Neighbours;
 use checks::nested_roots::refuse_roots_in_plain_folders;
@@ -64,9 +64,8 @@ use evidence::destination::DestinationEvidence;
 use evidence::leftovers::review_leftovers;
 use evidence::live_backups::LiveBackups;
 use evidence::provenance::find_provenances;
-use evidence::site::check_sites;
 pub(crate) use follow_up::{command_after_merge, pull_request_follow_up};
-use inputs::{collect_subjects, planner_request};
+use inputs::collect_subjects;
 pub(crate) use manual::{
     LiveSurvey, ManualOptions, WatchedCluster, plan_manual_change, rehearse_manual_change,
 };
@@ -95,6 +94,7 @@ use selection::incident::resolve_incident;
 use selection::repair::narrow_to_repairable;
 use selection::target::choose_target;
 pub(crate) use selection::undecided::{MissingOption, Undecided};
+use stage_planner::StagePlanner;
 
 /// Plans, renders and proves a recovery.
 ///
@@ -176,14 +176,15 @@ fn plan_stage(
     let unread_roots_note = note_unread_roots(request, &subjects);
     let cleanup_subjects = (incident.stage == Stage::Cleanup).then(|| subjects.clone());
 
-    let mut plan = plan::plan(
-        &planner_request(request, &incident)?,
-        subjects,
-        &state.clusters_except(&ids),
-    );
-    ineffective.add_to_plan(&mut plan);
-    add_installation_findings(&state, &mut plan)?;
-    let last_backups = check_sites(&state, &live, &mut plan, destination, now)?;
+    let planner = StagePlanner {
+        state: &state,
+        live: &live,
+        incident: &incident,
+        ineffective: &ineffective,
+        destination,
+        now,
+    };
+    let (mut plan, last_backups) = planner.plan(subjects, &state.clusters_except(&ids))?;
 
     let mut findings = plan.check_sources(&find_provenances(&state, &live, &ids)?);
     findings.extend(state.findings.iter().cloned());

@@ -13,7 +13,7 @@ use leeward_core::model::repair::RepairSettings;
 use leeward_core::model::setting::Setting;
 use leeward_core::model::target::Target;
 use leeward_core::model::version::Version;
-use leeward_core::plan::StorageScope;
+use leeward_core::plan::{Delivery, StorageScope};
 use leeward_core::render::overlay::ActivationMethod;
 use leeward_core::report::VerdictReport;
 use leeward_kustomize::restrict::Restrictor;
@@ -44,6 +44,9 @@ pub(crate) struct RecoveryRequest {
     /// The API server on which to look for Backups.
     pub(crate) access: Option<KubeOptions>,
     pub(crate) keys: KeyOptions,
+    pub(crate) delivery: Delivery,
+    /// The ids of the warnings that do not stop the delivery.
+    pub(crate) accepted_risks: Vec<String>,
     /// The flags that repeat this request in a suggested command.
     pub(crate) flags: RecoveryFlags,
 }

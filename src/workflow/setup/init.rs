@@ -63,6 +63,8 @@ pub(crate) struct InitRequest {
     /// The running executable.
     pub(crate) program: PathBuf,
     pub(crate) writes_cronjob: bool,
+    /// The values of `--accept-risk`, which the script of `rbac` needs too.
+    pub(crate) accepted_risks: Vec<String>,
     /// The image of the `CronJob`. `None` selects one in the forge's registry.
     pub(crate) image: Option<String>,
 }
@@ -148,6 +150,7 @@ pub(crate) fn run(request: &InitRequest, prompt: Option<Prompt<'_>>) -> anyhow::
     files.sort_by(|left, right| left.path.cmp(&right.path));
 
     let state = SetupState {
+        accepted_risks: &request.accepted_risks,
         repository: &request.repository,
         is_at_top: request.repository.path.canonicalize().ok() == top.canonicalize().ok(),
         forge: initializer.forge,

@@ -46,6 +46,8 @@ pub(crate) struct RbacRequest {
     /// See [`ScriptOptions::token_days`].
     pub(crate) token_days: Option<u16>,
     pub(crate) forge: Option<ForgeKind>,
+    /// See [`ScriptOptions::accepts_shared_secrets`].
+    pub(crate) accepts_shared_secrets: bool,
 }
 
 pub(crate) struct RbacOutput {
@@ -134,6 +136,7 @@ pub(crate) fn run(request: &RbacRequest) -> anyhow::Result<RbacOutput> {
     let mut options = ScriptOptions {
         token_days: request.token_days,
         covers_all_clusters,
+        accepts_shared_secrets: request.accepts_shared_secrets,
         ..ScriptOptions::default()
     };
     if let Some(settings) = config.drill() {
@@ -147,11 +150,10 @@ pub(crate) fn run(request: &RbacRequest) -> anyhow::Result<RbacOutput> {
     let text = match cronjob_top {
         Some(top) => {
             let sites = find_overlays(top, &manifests)?;
-            let forge = project.kind;
             cronjob_script(
                 &workspace,
                 &config,
-                forge,
+                project.kind,
                 &account_namespace,
                 sites,
                 options,
@@ -218,7 +220,7 @@ fn cronjob_script<'a>(
         token_permissions,
         image_access: forge.describe_image_access(),
         unmerged_config,
-        read_secrets: config.read_secrets,
+        read_secrets: config.reads_secrets(),
         account_namespace,
         sites,
         options,
@@ -393,7 +395,7 @@ fn describe_config_gaps(
     }
 
     let has_advance = request.accounts.contains(&Account::Advance);
-    if has_advance && config.read_secrets && !config.has_s3_target() {
+    if has_advance && config.reads_secrets() && !config.has_s3_target() {
         notes.push("leeward.yaml has no S3 target yet: run this again once it has one".to_owned());
     }
 
@@ -402,7 +404,7 @@ fn describe_config_gaps(
         .filter(|cluster| has_unresolved_secret(cluster, config))
         .map(|cluster| cluster.id.to_string())
         .collect();
-    if has_advance && config.read_secrets && !unresolved.is_empty() {
+    if has_advance && config.reads_secrets() && !unresolved.is_empty() {
         notes.push(format!(
             "Git does not show the name of a storage's Secret, so let `leeward-advance` get it in a role of your own, for: {}",
             abbreviate_list(&unresolved)
@@ -493,6 +495,7 @@ fn previewed_objects(
         ));
     }
 
+    let deployers = repository.base.deployers()?;
     let mut previewed = Vec::new();
     for (index, (&site, clusters)) in sites.iter().enumerate() {
         let mut deployed = DeployedKinds::default();
@@ -504,13 +507,13 @@ fn previewed_objects(
                 RootContext::Unknown => false,
             };
             if is_on_site || clusters.iter().any(|cluster| cluster.id.root == root.path) {
-                deployed.add_root(root, objects, &catalog);
+                deployed.add_root(root, objects, &catalog, deployers);
             }
         }
         for cluster in clusters {
             deployed.add_cluster(cluster);
         }
-        for set in &repository.base.deployers()?.unsettled_sets {
+        for set in &deployers.unsettled_sets {
             deployed.add_unsettled_set(set);
         }
 

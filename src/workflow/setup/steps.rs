@@ -80,6 +80,7 @@ pub(super) struct WrittenCronJob {
 
 /// The repository after the files were written.
 pub(super) struct SetupState<'a> {
+    pub(super) accepted_risks: &'a [String],
     pub(super) repository: &'a RepositoryOptions,
     /// Whether the user has named the top of the work tree, and not a folder in it.
     pub(super) is_at_top: bool,
@@ -552,7 +553,9 @@ impl SetupState<'_> {
         let text = format!(
             "{task}{drills} Export LEEWARD_TOKEN first, and LEEWARD_PUSHGATEWAY for alerts: without those, nothing tells you that the jobs have stopped. The script needs `kubectl`{login}. Without the pipe, it is only printed."
         );
-        let script = SuggestedCommand::leeward(Subcommand::Rbac).switch(Flag::SCRIPT);
+        let script = SuggestedCommand::leeward(Subcommand::Rbac)
+            .switch(Flag::SCRIPT)
+            .append(&Flag::ACCEPT_RISK.with_each(self.accepted_risks));
         let run = SuggestedCommand::program("sh").piped_from(self.repository.apply_to(script));
         Some(step(text, [run.into()]))
     }

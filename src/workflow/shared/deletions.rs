@@ -1,18 +1,23 @@
 //! Reads what the core needs to decide which Backups and binlogs of a cluster may be deleted.
 
 use jiff::Timestamp;
-use leeward_adapters::kubernetes::{KubeClient, ListRequest};
-use leeward_core::backups::{DeletionPlan, DeletionReview, IncidentFacts, LeftBinlogs};
+use leeward_adapters::errors::to_failure;
+use leeward_adapters::kubernetes::{KubeClient, KubeOptions, ListRequest};
+use leeward_adapters::threads::parallel;
+use leeward_core::backups::{
+    DeletionPlan, DeletionReview, IncidentFacts, LeftBinlogs, SiteRestores,
+};
+use leeward_core::failure::{Failure, external};
 use leeward_core::integrity::{CheckedBackup, binlog_key_prefix};
 use leeward_core::model::backup::Storage;
 use leeward_core::model::cluster::ClusterId;
-use leeward_core::model::live::RequestError;
+use leeward_core::model::live::{ErrorReason, RequestError};
 use leeward_core::model::object::{PXC_GROUP, RESTORE_KIND};
 use leeward_core::model::observed::RestoreObject;
 
 use super::integrity::BackupChecker;
-use crate::state::Deployment;
 use crate::state::sites::LiveCluster;
+use crate::state::{Deployment, Sites};
 
 /// A cluster, with a connection to its site.
 pub(crate) struct DeletionReader<'a> {
@@ -20,7 +25,7 @@ pub(crate) struct DeletionReader<'a> {
     client: &'a KubeClient,
     incidents: IncidentFacts,
     restores: Result<Vec<RestoreObject>, RequestError>,
-    foreign_restores: Vec<RestoreObject>,
+    foreign_restores: Vec<SiteRestores>,
     checker: BackupChecker,
     now: Timestamp,
 }
@@ -53,22 +58,42 @@ impl<'a> DeletionReader<'a> {
         }
     }
 
-    /// Reads the Restores of the site's other namespaces too, and returns whether that has
-    /// succeeded. The accounts of the scheduled jobs lack that right, so only `--delete-script`
-    /// calls this.
-    pub(crate) fn read_foreign_restores(&mut self) -> bool {
-        let request = ListRequest {
-            namespace: None,
-            ..ListRequest::in_namespace(PXC_GROUP, "v1", RESTORE_KIND, "")
-        };
-        let Ok(objects) = self.client.list(&request) else {
-            return false;
-        };
+    /// Reads the Restores of the site's other namespaces, and those of the sites with these `contexts`.
+    /// The accounts of the scheduled jobs lack that right, so only `--delete-script` calls this.
+    ///
+    /// Returns the failures. The review then considers the Restores of the remaining sites.
+    pub(crate) fn read_foreign_restores(
+        &mut self,
+        sites: &Sites,
+        contexts: &[&str],
+    ) -> Vec<Failure> {
+        let own = list_restores(self.client).map(|mut restores| {
+            restores.retain(|restore| restore.meta.namespace != self.cluster.namespace);
+            SiteRestores {
+                context: None,
+                restores,
+            }
+        });
+        let access = &self.cluster.access;
+        let others = parallel::map(contexts, |context| {
+            let context = Some((*context).to_owned());
+            let access = KubeOptions {
+                context: context.clone(),
+                ..access.clone()
+            };
+            let client = sites.connect(&access).map_err(|error| to_failure(&error))?;
+            let restores = list_restores(&client)?;
+            Ok(SiteRestores { context, restores })
+        });
 
-        self.foreign_restores = (objects.iter().map(RestoreObject::from_value))
-            .filter(|restore| restore.meta.namespace != self.cluster.namespace)
-            .collect();
-        true
+        let mut failures = Vec::new();
+        for result in [own].into_iter().chain(others) {
+            match result {
+                Ok(site) => self.foreign_restores.push(site),
+                Err(failure) => failures.push(failure),
+            }
+        }
+        failures
     }
 
     /// Returns the error if the Restores could not be listed. No Backup may be deleted in that
@@ -182,6 +207,23 @@ impl<'a> DeletionReader<'a> {
             storages,
             given_up,
             now: self.now,
+        }
+    }
+}
+
+/// Lists the Restores of all namespaces of a site.
+fn list_restores(client: &KubeClient) -> Result<Vec<RestoreObject>, Failure> {
+    let request = ListRequest {
+        namespace: None,
+        ..ListRequest::in_namespace(PXC_GROUP, "v1", RESTORE_KIND, "")
+    };
+    match client.list(&request) {
+        Ok(objects) => Ok(objects.iter().map(RestoreObject::from_value).collect()),
+        // The site does not have the operator's CRDs.
+        Err(error) if error.reason == ErrorReason::Absent => Ok(Vec::new()),
+        Err(error) => {
+            let message = format!("{}: {}", client.describe(), error.message);
+            Err(external(message).optional_hint(error.hint))
         }
     }
 }

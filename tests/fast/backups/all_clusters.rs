@@ -3,6 +3,7 @@
 use serde_json::json;
 
 use crate::support::exit_code::{EXTERNAL, REFUSED, USAGE};
+use crate::support::kube_api::responses::failure;
 use crate::support::live_sites::LiveSites;
 use crate::support::object_store::ObjectStore;
 use crate::support::s3::{FakeS3, dead_endpoint};
@@ -101,6 +102,49 @@ fn nothing_is_deleted_during_a_restore() {
     assert!(
         script.contains("Restore `r1`") && !script.contains("delete_"),
         "{script}"
+    );
+}
+
+#[test]
+fn a_backup_stays_while_another_site_restores_it_or_cannot_be_asked() {
+    let (live, _) = after_move();
+    let _store = add_complete_backup(&live, "d22");
+    let print_script = |flags: &str| live.run(&format!("{PRINT_SCRIPT} all --storage old {flags}"));
+    let allowed = print_script("");
+    assert!(allowed.stdout.contains("delete_backup d20"), "{allowed:?}");
+
+    let mut source = live.backup("d20", "old", 20)["status"].take();
+    source
+        .as_object_mut()
+        .unwrap()
+        .retain(|field, _| ["destination", "s3"].contains(&field.as_str()));
+    live.apis[0].put(json!({
+        "apiVersion": "pxc.percona.com/v1",
+        "kind": "PerconaXtraDBClusterRestore",
+        "metadata": {"name": "clone", "namespace": "staging"},
+        "spec": {"pxcCluster": "db", "backupSource": source},
+        "status": {"state": "Restoring"},
+    }));
+    let script = print_script("").stdout;
+    assert!(
+        script.contains("eu staging/clone") && !script.contains("delete_backup d20"),
+        "{script}"
+    );
+
+    live.apis[0].add_route(
+        "/apis/pxc.percona.com/v1/perconaxtradbclusterrestores",
+        failure(403, "Forbidden", "cannot list at the cluster scope"),
+    );
+    let refused = print_script("");
+    assert_eq!(
+        (refused.code, refused.stdout.as_str()),
+        (EXTERNAL, ""),
+        "{refused:?}"
+    );
+    let accepted = print_script("--accept-risk read-failed").success();
+    assert!(
+        accepted.stdout.contains("delete_backup d20"),
+        "{accepted:?}"
     );
 }
 

@@ -3,13 +3,16 @@
 //! real programs.
 
 use serde_json::{Value, json};
+use tempfile::TempDir;
 
-use crate::support::exit_code::{EXTERNAL, REFUSED, USAGE};
+use crate::support::exit_code::{EXTERNAL, FOUND, REFUSED, USAGE};
 use crate::support::http::Response;
 use crate::support::kube_api::FakeKubeApi;
+use crate::support::object_store::ObjectStore;
 use crate::support::repo::{Run, TestRepo, env_var};
 use crate::support::s3::FakeS3;
 use crate::support::script::write_script;
+use crate::support::stored_backup::BackupFiles;
 
 /// A stub for kubectl and rclone. It appends its arguments to the file `$CALLS`, and prints the
 /// checksum of one file in the folder `$OBJECTS`, a Secret value, or the UID `$UID_SEEN`.
@@ -114,6 +117,35 @@ fn run_backups(repo: &TestRepo, objects: &[Value], flags: &[&str]) -> (Run, Fake
     (run, api)
 }
 
+/// Runs a copy script in a new folder, which then has the file `calls`.
+fn run_with_stubs(repo: &TestRepo, script: &str, variables: &[(&str, &str)]) -> (Run, TempDir) {
+    let folder = TempDir::new().unwrap();
+    let file = |name: &str| folder.path().join(name);
+    for name in ["kubectl", "rclone"] {
+        write_script(&file(name), STUB_PROGRAM);
+    }
+    std::fs::write(file("copy.sh"), script).unwrap();
+
+    let search_path = env_var("PATH").unwrap();
+    let path = format!("{}:{}", folder.path().display(), search_path.display());
+    let mut sh = repo.command("sh");
+    sh.arg("copy.sh")
+        .current_dir(folder.path())
+        .env("PATH", path)
+        .env("CALLS", file("calls"))
+        .envs(variables.iter().copied());
+    (Run::from_command(&mut sh), folder)
+}
+
+fn old_keys() -> Value {
+    json!({
+        "apiVersion": "v1",
+        "kind": "Secret",
+        "metadata": {"namespace": "pxc", "name": "old-keys"},
+        "data": {"AWS_ACCESS_KEY_ID": "c2VzYW1l", "AWS_SECRET_ACCESS_KEY": "c2VzYW1l"},
+    })
+}
+
 /// Returns two backups of a schedule, an older one on demand, and one that failed.
 fn sample_backups() -> Vec<Value> {
     let mut failed = backup("d2", 21, Some("daily"));
@@ -196,15 +228,12 @@ fn the_script_copies_the_md5_file_last_and_resists_shell_injection() {
     hostile_destination["status"]["destination"] = json!("s3://pxc-a/$(touch pwned)/*");
     let mut hostile_secret_name = backup("d8", 21, None);
     hostile_secret_name["status"]["s3"]["credentialsSecret"] = json!("--all; touch pwned");
-    let (run, _) = run_backups(
-        &repo,
-        &[
-            sample_backups(),
-            vec![hostile_destination, hostile_secret_name],
-        ]
-        .concat(),
-        &["--copy-to", "new"],
-    );
+    let store = ObjectStore::start();
+    store.put("pxc-a", BackupFiles::new(100).objects("c1/d1-full"));
+    let mut objects = sample_backups();
+    objects[0]["status"]["s3"]["endpointUrl"] = store.endpoint().into();
+    objects.extend([hostile_destination, hostile_secret_name, old_keys()]);
+    let (run, _) = run_backups(&repo, &objects, &["--copy-to", "new"]);
 
     assert_eq!(run.code, 0, "{run:?}");
 
@@ -222,25 +251,9 @@ fn the_script_copies_the_md5_file_last_and_resists_shell_injection() {
     // In the second case, kubectl prints a deletion timestamp after the UID, so the copy must stay
     // incomplete.
     for (uid, is_complete) in [("u-d1", true), ("u-d12026-11-22T10:00:00Z", false)] {
-        let folder = tempfile::TempDir::new().unwrap();
+        let variables = [("OBJECTS", "d1-full"), ("UID_SEEN", uid)];
+        let (output, folder) = run_with_stubs(&repo, &run.stdout, &variables);
         let file = |name: &str| folder.path().join(name);
-        for name in ["kubectl", "rclone"] {
-            write_script(&file(name), STUB_PROGRAM);
-        }
-
-        std::fs::write(file("copy.sh"), &run.stdout).unwrap();
-        let mut sh = repo.command("sh");
-        let path = format!(
-            "{}:{}",
-            folder.path().display(),
-            env_var("PATH").unwrap().display()
-        );
-        sh.arg("copy.sh")
-            .current_dir(folder.path())
-            .env("PATH", path)
-            .env("OBJECTS", "d1-full")
-            .env("UID_SEEN", uid);
-        let output = sh.env("CALLS", file("calls")).output().unwrap();
         let calls = std::fs::read_to_string(file("calls")).unwrap();
 
         assert!(
@@ -249,7 +262,7 @@ fn the_script_copies_the_md5_file_last_and_resists_shell_injection() {
         );
 
         // The stub has the files and the UID of `d1` only, so the other copies fail.
-        assert_eq!(output.status.code(), Some(1), "{output:?}");
+        assert_eq!(output.code, FOUND, "{output:?}");
 
         let position_of_copy = |filter: &str| {
             let is_copy = |line: &str| line.starts_with("rclone copy ") && line.contains(filter);
@@ -269,6 +282,37 @@ fn the_script_copies_the_md5_file_last_and_resists_shell_injection() {
             assert!(data_copy.is_some() && md5_copy > data_copy, "{calls}");
         }
         assert!(!file("restores/pxc/c1/u-c1/d3.yaml").exists(), "{calls}");
+    }
+}
+
+#[test]
+fn a_copy_of_a_backup_that_was_not_verified_gets_no_restore() {
+    let repo = TestRepo::gitops();
+    let (printed, _) = run_backups(&repo, &[backup("d1", 20, None)], &["--copy-to", "new"]);
+
+    let (run, folder) = run_with_stubs(&repo, &printed.stdout, &[("OBJECTS", "d1-full")]);
+
+    assert!(
+        run.code == FOUND && run.stderr.contains("1 not verified"),
+        "{run:?}"
+    );
+    assert!(!folder.path().join("restores/pxc/c1/u-c1/d1.yaml").exists());
+}
+
+#[test]
+fn the_script_refuses_a_variable_that_could_leave_objects_out() {
+    let repo = TestRepo::gitops();
+    let (printed, _) = run_backups(&repo, &[backup("d1", 20, None)], &["--copy-to", "new"]);
+
+    for (variable, is_refused) in [("RCLONE_MAX_SIZE", true), ("RCLONE_BWLIMIT", false)] {
+        let (run, folder) = run_with_stubs(&repo, &printed.stdout, &[(variable, "1M")]);
+
+        assert_eq!(
+            run.stderr.contains(&format!("unset {variable}")),
+            is_refused,
+            "{run:?}"
+        );
+        assert_eq!(folder.path().join("calls").exists(), !is_refused);
     }
 }
 

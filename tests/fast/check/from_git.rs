@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::support::exit_code::{FOUND, REFUSED, SUCCESS, USAGE};
+use crate::support::exit_code::{EXTERNAL, FOUND, REFUSED, SUCCESS, USAGE};
 use crate::support::readiness::{checks_in_state, problems, site_entry};
 use crate::support::two_sites::{
     CLUSTER, CONTEXTS, MANIFEST, NO_CONTEXTS, SITES, TwoSites, flux_kustomization,
@@ -12,7 +12,7 @@ use crate::support::two_sites::{
 fn check(sites: &TwoSites, flags: &[&str], exit_code: i32) -> Value {
     let run = sites
         .repo
-        .leeward(&[&["check", "--format", "json"], flags].concat());
+        .leeward(&[&["check", "--git-only", "--format", "json"], flags].concat());
     assert_eq!(run.code, exit_code, "{run:?}");
     run.json()
 }
@@ -30,7 +30,7 @@ fn proves_the_plans_lists_the_rest_and_changes_nothing() {
     let sites = TwoSites::new(CONTEXTS);
     let before = sites.repo.snapshot();
 
-    let report = check(&sites, &["--git-only"], SUCCESS);
+    let report = check(&sites, &[], SUCCESS);
 
     assert_eq!(report["state"], "not-checked");
     for site in SITES {
@@ -45,10 +45,36 @@ fn proves_the_plans_lists_the_rest_and_changes_nothing() {
 }
 
 #[test]
+fn only_git_only_excuses_the_lack_of_a_kubeconfig() {
+    let sites = TwoSites::new(NO_CONTEXTS);
+
+    let bare = sites.repo.leeward(&["check"]);
+    let chosen = sites.repo.leeward(&["check", "--git-only"]).success();
+
+    assert!(
+        bare.code == EXTERNAL && bare.stdout.contains("`--git-only`"),
+        "{bare:?}"
+    );
+    assert!(
+        chosen
+            .stdout
+            .lines()
+            .next()
+            .unwrap()
+            .contains("taken on trust: the sites"),
+        "{chosen:?}"
+    );
+}
+
+#[test]
 fn the_headline_points_to_a_warning() {
     let sites = with_edit_in_us("keep: 3", "keep: 3\n      owner: dba");
 
-    let text = sites.repo.leeward(&["check"]).success().stdout;
+    let text = sites
+        .repo
+        .leeward(&["check", "--git-only"])
+        .success()
+        .stdout;
 
     assert!(text.starts_with("Read the warnings."), "{text}");
     assert!(text.contains("`spec.backup.schedule[].owner`"), "{text}");
@@ -270,7 +296,7 @@ fn a_cluster_does_not_disappear_with_a_mistyped_base() {
             &format!("../bsae\n{rest}"),
         );
 
-        let report = check(&sites, &["--git-only"], FOUND);
+        let report = check(&sites, &[], FOUND);
 
         assert_eq!(problems(&report["clusters"][0]), [expected]);
     }

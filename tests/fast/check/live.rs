@@ -4,27 +4,33 @@ use serde_json::json;
 
 use crate::support::check::{check, healthy_sites};
 use crate::support::exit_code::{EXTERNAL, FOUND, SUCCESS};
+use crate::support::http::Request;
 use crate::support::object_store::ObjectStore;
 use crate::support::readiness::{checks_in_state, problems, site_entry};
 use crate::support::restore::restore;
-use crate::support::s3::{FakeS3, is_signed, s3_error};
+use crate::support::s3::{FakeS3, is_for_marker, is_signed, s3_error, starts_with};
 use crate::support::stored_backup::Objects;
-use crate::support::two_sites::SITES;
+use crate::support::two_sites::{CONTEXTS, SITES, flux_kustomization};
 
 const CLUSTER_PATH: &str = "/apis/pxc.percona.com/v1/namespaces/shop/perconaxtradbclusters/db";
 
 #[test]
-fn a_healthy_setup_is_ready_and_nothing_is_written() {
+fn a_healthy_setup_is_ready_and_only_the_target_gets_a_test_object() {
     let stored = healthy_sites();
 
     insta::assert_snapshot!(stored.leeward(&["check"]).success().stdout);
 
-    for store in [&stored.new, stored.site("eu").old] {
-        let writes = store
-            .s3
-            .count_requests(|request| !["GET", "HEAD"].contains(&&*request.method));
-        assert_eq!(writes, 0);
-    }
+    let is_write = |request: &Request| !["GET", "HEAD"].contains(&&*request.method);
+    assert_eq!(stored.site("eu").old.s3.count_requests(is_write), 0);
+    let target = &stored.new.s3;
+    assert_eq!(
+        target.count_requests(|request| is_write(request) && !is_for_marker(request)),
+        0
+    );
+    assert_eq!(
+        target.count_requests(starts_with("PUT")),
+        target.count_requests(starts_with("DELETE"))
+    );
     assert!(
         SITES
             .iter()
@@ -37,9 +43,14 @@ fn without_keys_no_cluster_is_ready() {
     let stored = healthy_sites();
     stored.sites.edit("leeward.yaml", "readSecrets: true\n", "");
     stored.site("us").api.deny("get", "secrets");
+    assert_eq!(check(&stored, &[], EXTERNAL)["state"], "cannot-tell");
 
+    stored
+        .sites
+        .edit("leeward.yaml", "targets:", "readSecrets: false\ntargets:");
     let report = check(&stored, &[], SUCCESS);
 
+    assert_eq!(report["trusted"], json!(["no-keys"]));
     let passed = checks_in_state(site_entry(&report, "us"), "ready");
     assert_eq!(
         passed,
@@ -47,6 +58,72 @@ fn without_keys_no_cluster_is_ready() {
     );
     assert_eq!(site_entry(&report, "eu")["failover"], "not-checked");
     assert_eq!(stored.new.s3.count_requests(is_signed), 0);
+}
+
+#[test]
+fn without_a_configured_context_the_current_one_is_read() {
+    let stored = healthy_sites();
+    stored.sites.edit("leeward.yaml", CONTEXTS, "");
+    let site = stored.site("eu");
+    site.set_backup_status("daily", "state", "Failed");
+
+    let run = stored.sites.repo.leeward_with_env(
+        &["check", "--cluster", "eu:shop/db", "--format", "json"],
+        &[("KUBECONFIG", "../kubeconfig")],
+    );
+
+    assert_eq!(run.code, FOUND, "{run:?}");
+    assert!(problems(&run.json()["clusters"][0]).contains(&"backup-missing"));
+}
+
+#[test]
+fn a_target_whose_key_can_only_read_is_not_ready() {
+    let stored = healthy_sites();
+    let deny_upload =
+        |request: &Request| (request.method == "PUT").then(|| s3_error(403, "AccessDenied"));
+    stored.new.s3.server.intercept(deny_upload);
+
+    let report = check(&stored, &[], FOUND);
+
+    assert_eq!(problems(site_entry(&report, "eu")), ["AccessDenied"]);
+}
+
+#[test]
+fn the_failing_server_under_another_name_is_no_target() {
+    let stored = healthy_sites();
+    let old = stored.site("eu").old;
+    old.put("dr", Objects::new());
+    let other_name = old.endpoint().replace("127.0.0.1", "localhost");
+    stored
+        .sites
+        .edit("leeward.yaml", &stored.new.endpoint(), &other_name);
+
+    let report = check(&stored, &[], FOUND);
+
+    assert_eq!(problems(site_entry(&report, "eu")), ["target-missing"]);
+}
+
+#[test]
+fn a_kustomization_that_is_suspended_on_its_site_cannot_fail_over() {
+    let stored = healthy_sites();
+    for site in SITES {
+        let mut owner = flux_kustomization(site, site);
+        stored
+            .sites
+            .repo
+            .write(&format!("flux/{site}.yaml"), &owner.to_string());
+        owner["spec"]["suspend"] = (site == "us").into();
+        stored.site(site).api.put(owner);
+    }
+    stored.sites.repo.commit("Deploy both sites with Flux");
+
+    let report = check(&stored, &[], FOUND);
+
+    assert_eq!(
+        problems(site_entry(&report, "us")),
+        ["controller-suspended"]
+    );
+    assert!(problems(site_entry(&report, "eu")).is_empty());
 }
 
 #[test]
@@ -229,6 +306,21 @@ fn a_hanging_restore_blocks_only_its_own_site() {
 
     assert_eq!(problems(site_entry(&report, "us")), ["restore-unfinished"]);
     assert_eq!(site_entry(&report, "eu")["state"], "ready");
+}
+
+#[test]
+fn a_restored_cluster_needs_a_new_backup() {
+    let stored = healthy_sites();
+    let mut finished = restore("shop", "undo", &json!({}));
+    finished["metadata"]["creationTimestamp"] = "2026-11-22T05:00:00Z".into();
+    finished["status"] = json!({"state": "Succeeded"});
+    stored.site("us").api.put(finished);
+
+    let report = check(&stored, &[], FOUND);
+    assert_eq!(problems(site_entry(&report, "us")), ["backup-missing"]);
+
+    stored.site("us").add_backup("manual", "06:00", 120);
+    check(&stored, &[], SUCCESS);
 }
 
 #[test]

@@ -5,9 +5,11 @@
 
 use serde_json::json;
 
-use crate::support::exit_code::{EXTERNAL, REFUSED, USAGE};
-use crate::support::http::closed_port;
+use crate::support::check::healthy_sites;
+use crate::support::exit_code::{EXTERNAL, FOUND, REFUSED, USAGE};
+use crate::support::http::{Request, Server, closed_port};
 use crate::support::kube_api::kubeconfig_for;
+use crate::support::kube_api::responses::failure;
 use crate::support::repo::TestRepo;
 use crate::support::s3::{
     FakeS3, KEY_FILE, KEY_VARIABLES, dead_endpoint, is_signed, minio_header_error,
@@ -95,7 +97,7 @@ fn the_failed_storage_is_the_cause_and_a_working_one_is_the_target() {
 }
 
 #[test]
-fn keys_without_a_storage_name_are_used_only_for_the_selected_storage() {
+fn keys_of_the_environment_go_only_to_the_selected_storage_and_their_refusal_proves_nothing() {
     let storage_a = FakeS3::start().on(is_signed, minio_header_error(403, "SignatureDoesNotMatch"));
     let storage_b = FakeS3::start();
     let mut repo = repo_with_storages(
@@ -107,10 +109,10 @@ fn keys_without_a_storage_name_are_used_only_for_the_selected_storage() {
         &KEY_VARIABLES,
     );
 
-    assert!(run.stdout.starts_with("SecretKeyWrong: "), "{run:?}");
-
-    let next = "Next: leeward diagnose --cluster pxc/db --storage minio-a --credentials FILE\n";
-    assert!(run.stdout.ends_with(next), "{run:?}");
+    assert!(
+        run.code == EXTERNAL && one_line(&run.stdout).contains("may not be the cluster's"),
+        "{run:?}"
+    );
     assert_eq!(
         (
             storage_a.count_requests(is_signed),
@@ -128,6 +130,66 @@ fn keys_without_a_storage_name_are_used_only_for_the_selected_storage() {
         "{run:?}"
     );
     assert!(run.stdout.contains("no right tried"), "{run:?}");
+
+    repo.write("../key.env", KEY_FILE);
+    let run = repo.leeward(&[
+        "diagnose",
+        "--cluster=pxc/db",
+        "--storage=minio-a",
+        "--credentials=../key.env",
+    ]);
+    assert!(run.stdout.starts_with("SecretKeyWrong: "), "{run:?}");
+}
+
+#[test]
+fn a_storage_that_cannot_be_a_target_fails_the_command() {
+    let url = format!("{}/pxc", dead_endpoint());
+
+    let run = TestRepo::empty().leeward_with_env(
+        &["diagnose", "--probe", &url, "--as-target"],
+        &KEY_VARIABLES,
+    );
+
+    assert_eq!(run.code, FOUND, "{run:?}");
+}
+
+#[test]
+fn a_working_storage_is_no_evidence_if_the_api_server_rejects_every_request() {
+    let stored = healthy_sites();
+    let site = stored.site("eu");
+    site.api
+        .server
+        .intercept(|_| Some(failure(403, "Forbidden", "the account is locked")));
+
+    let run = stored.leeward(&["diagnose", "--cluster", "eu:shop/db"]);
+
+    assert!(
+        run.code == EXTERNAL && run.stdout.starts_with("CannotTell"),
+        "{run:?}"
+    );
+}
+
+#[test]
+fn a_gateway_cannot_make_leeward_print_its_own_token() {
+    const TOKEN: &str = "c4nary";
+
+    let repo = repo_with_storages(&json!({"minio-a": storage_spec(&dead_endpoint(), "a")}));
+    let gateway = Server::start(|request| {
+        let header = request.header("authorization").unwrap_or_default();
+        failure(403, "Forbidden", &format!("the gateway refuses `{header}`"))
+    });
+    let user = format!("{{token: {TOKEN}}}");
+    repo.write("../kubeconfig", &kubeconfig_for(gateway.port, &user));
+
+    for command in ["diagnose --cluster db", "check", "backups --cluster db"] {
+        for format in ["text", "json", "markdown"] {
+            let line = format!("{command} --kubeconfig ../kubeconfig --details --format {format}");
+            let run = repo.leeward(&line.split(' ').collect::<Vec<_>>());
+            assert!(!format!("{run:?}").contains(TOKEN), "{run:?}");
+        }
+    }
+    let is_sent = |request: &Request| request.header("authorization").is_some();
+    assert!(gateway.requests().iter().any(is_sent));
 }
 
 #[test]

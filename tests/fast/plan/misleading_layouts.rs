@@ -123,7 +123,7 @@ fn a_declared_plain_folder_needs_its_kustomization_before_an_outage() {
 
     repo.write("db/kustomization.yaml", "resources: [\"cr.yaml\"]\n");
     repo.commit("Follow the advice");
-    repo.leeward(&["check"]).success();
+    repo.leeward(&["check", "--git-only"]).success();
 }
 
 #[test]

@@ -178,7 +178,7 @@ fn a_later_cleanup_removes_old_storages_once_no_backup_needs_them() {
 
     let remove_storage = ["--storage", "minio-a", "--cluster", "pxc-a/cluster1"];
     for (live, finding) in [
-        (Live::Backups(&[backup("minio-a")]), "restore-points-kept"),
+        (Live::Backups(&[backup("minio-a")]), "backups-held"),
         (Live::NotRead, "backups-not-read"),
     ] {
         let run = clean_up(&repo, live, &remove_storage);

@@ -64,7 +64,7 @@ fn failback_and_cleanup_restore_every_file() {
     // Cleanup cannot remove a storage that a Backup still uses.
     let refused = clean_up(&repo, Live::Backups(&[backup("minio-b-daily")]), &[]);
     assert!(
-        refused.code == REFUSED && refused.stderr.contains("restore-points-kept"),
+        refused.code == REFUSED && refused.stderr.contains("backups-held"),
         "{refused:?}"
     );
 

@@ -5,6 +5,7 @@ mod cleanup;
 mod failback;
 mod failed_target;
 mod foreign_content;
+mod harm;
 mod planned_move;
 pub(crate) mod push;
 mod resume;

@@ -68,7 +68,7 @@ fn pushes_the_branch_and_writes_nothing_the_second_time() {
 }
 
 #[test]
-fn a_shallow_clone_must_be_deepened_to_continue_a_branch() {
+fn a_shallow_clone_is_deepened_to_continue_a_branch() {
     let repo = repo_with_remote();
     propose(&repo, &["--push"]);
     repo.write("later.md", "the base moved\n");
@@ -80,19 +80,10 @@ fn a_shallow_clone_must_be_deepened_to_continue_a_branch() {
     let clone = clone.to_str().unwrap();
     repo.git(&["clone", "-q", "--depth", "1", &url, clone]);
 
-    let flags = ["--push", "--repo", clone];
-    let refused = propose(&repo, &flags);
-    assert_eq!(refused.code, REFUSED, "{refused:?}");
-    assert!(
-        refused
-            .stderr
-            .ends_with(&format!("git -C {clone} fetch --unshallow\n")),
-        "{refused:?}"
-    );
+    let run = propose(&repo, &["--push", "--repo", clone, "--format", "json"]).success();
 
-    repo.git(&["-C", clone, "fetch", "-q", "--unshallow"]);
-    let run = propose(&repo, &[&flags[..], &["--format", "json"]].concat());
-    run.assert_clean_exit();
+    let is_shallow = repo.git(&["-C", clone, "rev-parse", "--is-shallow-repository"]);
+    assert_eq!(is_shallow, "false");
     // The clone has no local branch, so the next command names the remote-tracking one.
     let next = run.json()["next"].as_str().unwrap().to_owned();
     assert!(

@@ -2,6 +2,7 @@
 
 use serde_json::{Value, json};
 
+use crate::support::exit_code::REFUSED;
 use crate::support::stored_backup::binlog;
 use crate::support::stored_sites::{StoredSites, unwrapped};
 use crate::support::two_sites::SITES;
@@ -144,19 +145,37 @@ fn read_secrets_lists_the_binlog_folder_of_each_site() {
     let stored = StoredSites::start();
     let foreign = binlog("us/db/binlogs", "2026-11-21T08:00:00Z", "1-5");
     stored.new.put("dr", foreign);
-    let assert_listed = |args: &[&str]| {
-        let [eu, us] = plan(&stored, args, &["--read-secrets"]);
-        let assumption = ["binlogs-not-declared-empty"];
-        assert_ids(&eu, &["binlog-folder-empty", "secret-found"], &assumption);
-        assert_ids(&us, &["binlog-folder-not-empty"], &assumption);
-    };
-    assert_listed(&FAILOVER);
+    let assumption = ["binlogs-not-declared-empty"];
 
+    for findings in plan(&stored, &FAILOVER, &["--read-secrets"]) {
+        assert_ids(
+            &findings,
+            &["binlog-folder-empty", "secret-found"],
+            &assumption,
+        );
+    }
+    let text = stored
+        .leeward(&[&FAILOVER[..], &["--read-secrets", "--details"]].concat())
+        .stdout;
+    assert!(
+        text.contains("us/db/binlogs-2") && !text.contains("eu/db/binlogs-2"),
+        "{text}"
+    );
+
+    // This failover has not read the bucket, so it uses the first folder.
     stored.fail_over();
     for site in SITES {
         stored.site(site).add_backup("first", "10:30", 10);
     }
-    assert_listed(&["plan", "--stage=resume", "--now=2026-11-22T11:00:00Z"]);
+    let resume = [
+        "--stage=resume",
+        "--now=2026-11-22T11:00:00Z",
+        "--read-secrets",
+    ];
+    let [_, us] = plan(&stored, &["plan"], &resume);
+    assert_ids(&us, &["binlog-folder-not-empty"], &assumption);
+    let refused = stored.leeward(&[&["propose"], &resume[..]].concat());
+    assert_eq!(refused.code, REFUSED, "{refused:?}");
 }
 
 #[test]

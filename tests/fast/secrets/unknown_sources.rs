@@ -92,7 +92,11 @@ fn a_change_by_hand_shows_the_target_but_not_the_storages_from_a_secret() {
     // The failed storage has this region too.
     let target =
         "--endpoint https://typed.invalid --bucket typed --region eu-1 --credentials-secret typed";
-    for flags in ["--manual", "--manual --direct", "--manual --format json"] {
+    for flags in [
+        "--manual",
+        "--manual --direct --accept-risk secret-missing",
+        "--manual --format json",
+    ] {
         let line = format!("plan --cluster shop/db --storage main {target} {flags}");
         let run = run(&repo, &live, &line).success();
 

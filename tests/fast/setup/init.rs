@@ -114,7 +114,8 @@ fn the_draft_states_the_space_that_a_plan_of_its_buffer_needs() {
     let with_volume = |size: &str| {
         let claim =
             json!({"persistentVolumeClaim": {"resources": {"requests": {"storage": size}}}});
-        format!("{CLUSTER}  pxc:\n    volumeSpec: {claim}\n")
+        let cluster = CLUSTER.replace("keep: 3", "keep: 2");
+        format!("{cluster}  pxc:\n    volumeSpec: {claim}\n")
     };
     let repo = TestRepo::with_files([
         ("eu/db.yaml", with_volume("100Gi").as_str()),

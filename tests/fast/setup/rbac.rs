@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use crate::support::exit_code::{REFUSED, USAGE};
 use crate::support::http::{Response, Server};
 use crate::support::repo::{Run, TestRepo};
-use crate::support::setup::{add_origin, run_script, unconfigured_repo};
+use crate::support::setup::{add_origin, init, run_script, run_script_with, unconfigured_repo};
 use crate::support::two_sites::{CONFIG, CONTEXTS, MANIFEST, flux_kustomization};
 const TOKEN: &str = "c4nary-of-the-site";
 
@@ -426,14 +426,23 @@ fn the_script_reports_what_other_branches_can_still_read() {
 }
 
 #[test]
-fn without_environments_the_repository_gets_the_secrets() {
+fn without_environments_only_an_accepted_risk_gives_the_repository_the_secrets() {
+    const ACCEPT: &str = "--accept-risk shared-secrets";
+
     for refusal in [
         [("ENVIRONMENT_STATUS", "422")],
         [("RULESETS_STATUS", "403")],
     ] {
         let repo = github_repo();
 
-        let run = run_script(&repo, &refusal).success();
+        let refused = run_script(&repo, &refusal);
+        assert!(
+            refused.code != 0 && refused.stderr.contains(ACCEPT),
+            "{refused:?}"
+        );
+        assert_eq!(stored_secrets(&repo, "repository"), "");
+
+        let run = run_script_with(&repo, ACCEPT, &refusal).success();
         assert!(
             run.stderr.contains("anyone who can push a branch"),
             "{run:?}"
@@ -445,8 +454,108 @@ fn without_environments_the_repository_gets_the_secrets() {
 
         // A refusal must not move secrets out of an environment.
         run_script(&repo, &[]).success();
-        assert_ne!(run_script(&repo, &refusal).code, 0);
+        assert_ne!(run_script_with(&repo, ACCEPT, &refusal).code, 0);
         assert_eq!(stored_secrets(&repo, "repository"), "PREVIEW_KUBECONFIG");
+    }
+}
+
+#[test]
+fn a_site_without_admission_policies_gets_no_account_that_creates_backups() {
+    let repo = github_repo();
+
+    let run = run_script(&repo, &[("ADMISSION_RESOURCE", "webhooks")]);
+
+    assert!(
+        run.code != 0 && run.stderr.contains("no ValidatingAdmissionPolicy"),
+        "{run:?}"
+    );
+    assert!(!repo.read("../arguments").contains("apply"));
+}
+
+#[test]
+fn on_gitea_no_pipeline_gets_the_account_of_advance() {
+    let repo = repo_with_config("forge: gitea\n");
+    add_origin(&repo, "https://git.example/shop/gitops.git");
+    let refused = repo.leeward(&["rbac", "--script", "--forge", "gitea"]);
+    assert_eq!(refused.code, REFUSED, "{refused:?}");
+
+    init(&repo, &["--offline", "--ci", "gitea"]);
+
+    let workflow = repo.read(".gitea/workflows/leeward.yml");
+    assert!(
+        workflow.contains("LEEWARD_PREVIEW_KUBECONFIG"),
+        "{workflow}"
+    );
+    assert!(
+        !repo
+            .path()
+            .join(".gitea/workflows/leeward-check.yml")
+            .exists()
+    );
+    let script = repo
+        .leeward(&["rbac", "--script", "--forge", "gitea"])
+        .success()
+        .stdout;
+    for text in [workflow, script] {
+        assert!(
+            !text.contains("secret LEEWARD_ADVANCE_KUBECONFIG")
+                && !text.contains("secrets.LEEWARD_ADVANCE"),
+            "{text}"
+        );
+    }
+    assert!(
+        repo.read(".leeward/cronjob/base/cronjob.yaml")
+            .contains("leeward advance")
+    );
+}
+
+#[test]
+fn a_template_function_gives_the_preview_no_object_of_another_team() {
+    for (name, expected) in [
+        ("db-{{.site}}", Some(json!(["db-eu", "db-us"]))),
+        ("db-{{.site | lower}}", None),
+    ] {
+        let repo = repo_with_config("");
+        let set = json!({
+            "apiVersion": "argoproj.io/v1alpha1",
+            "kind": "ApplicationSet",
+            "metadata": {"name": "databases", "namespace": "argocd"},
+            "spec": {
+                "goTemplate": true,
+                "generators": [{"list": {"elements": [{"site": "eu"}, {"site": "us"}]}}],
+                "template": {
+                    "metadata": {"name": name},
+                    "spec": {
+                        "project": "shop",
+                        "source": {"repoURL": "https://git.example/shop/gitops.git", "path": "{{.site}}"},
+                        "destination": {"name": "in-cluster", "namespace": "{{.site | lower}}"},
+                    },
+                },
+            },
+        });
+        repo.write("argocd/databases.yaml", &set.to_string());
+        repo.commit("Deploy both sites with an ApplicationSet");
+
+        let rules = rules(&repo, "preview");
+
+        let is_controller = |rule: &&Value| {
+            let group = rule["apiGroups"][0].as_str().unwrap();
+            group == "argoproj.io" || group.ends_with("fluxcd.io")
+        };
+        let controller_rules: Vec<&Value> = rules.iter().filter(is_controller).collect();
+        assert!(
+            controller_rules
+                .iter()
+                .all(|rule| rule["resourceNames"].is_array()),
+            "{controller_rules:#?}"
+        );
+        let applications = rules
+            .iter()
+            .find(|rule| rule["resources"][0] == "applications");
+        assert_eq!(
+            applications.map(|rule| rule["resourceNames"].clone()),
+            expected
+        );
     }
 }
 

@@ -3,7 +3,7 @@
 use jiff::SignedDuration;
 use serde_json::{Value, json};
 
-use crate::support::advance::world::{Advance, World};
+use crate::support::advance::world::{Advance, OVERDUE_APPROVAL, World};
 
 const ANNOTATION: &str = "leeward/unprotected-since";
 
@@ -43,10 +43,7 @@ fn a_failover_that_nobody_merges_fails_the_run_and_gets_one_reminder() {
     for _ in 0..2 {
         world.pass_minutes(1);
         let report = world.advance();
-        assert_eq!(
-            report.reasons(),
-            ["approval", "approval", "diagnosis", "diagnosis"]
-        );
+        assert_eq!(report.reasons(), OVERDUE_APPROVAL);
         assert_eq!(report.0["protection"][0]["since"], since.to_string());
         assert_eq!(count_reminders(&world), 1);
     }
@@ -69,15 +66,29 @@ fn a_failover_that_nobody_merges_fails_the_run_and_gets_one_reminder() {
 
 #[test_with::executable(kustomize || kubectl)]
 #[test]
-fn without_the_setting_the_time_counts_from_the_merge() {
+fn without_the_setting_the_deadline_is_three_hours() {
     let mut world = open_failover("");
-    world.pass_minutes(600);
-    world.advance().assert_reasons(["approval"; 2]);
-    assert_eq!(count_reminders(&world), 1);
 
-    world.merge(&world.only_open_pull());
+    world.pass_minutes(179);
+    assert_eq!(world.advance().state(), "waiting");
+    world.pass_minutes(1);
+    assert_eq!(world.advance().state(), "needs-person");
+}
 
-    world.advance().assert_reasons(["rollout"; 2]);
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_deadline_that_cannot_be_recorded_fails_the_run() {
+    let mut world = World::healthy();
+    world.sites[0]
+        .api
+        .deny("patch", "perconaxtradbclusterbackups");
+    assert_eq!(world.advance().state(), "idle");
+
+    world.sites[0]
+        .api
+        .deny("list", "perconaxtradbclusterrestores");
+
+    assert_eq!(world.advance().state(), "cannot-tell");
 }
 
 #[test_with::executable(kustomize || kubectl)]

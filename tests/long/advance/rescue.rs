@@ -1,6 +1,6 @@
 //! When `advance` opens an incident, and when it leaves that to a person.
 
-use crate::support::advance::world::World;
+use crate::support::advance::world::{OVERDUE_APPROVAL, World};
 use crate::support::two_sites::MANIFEST;
 
 #[test_with::executable(kustomize || kubectl)]
@@ -196,7 +196,7 @@ fn a_closed_rescue_is_not_proposed_again() {
         assert_eq!(world.contents(), contents);
 
         world.follow(&report.hints()[0]).success();
-        world.advance().assert_reasons(["approval"; 2]);
+        assert_eq!(world.advance().reasons(), OVERDUE_APPROVAL);
     }
 }
 

@@ -47,7 +47,8 @@ fn a_server_that_works_only_for_the_pods_is_remembered_until_a_probe_passes() {
     world.pass_minutes(7 * 60);
     let text = world.advance_text();
     assert!(
-        text.starts_with("Protected:") && text.contains("Nothing to do"),
+        text.starts_with("Not read, but the operator reports success:")
+            && text.contains("Nothing to do"),
         "{text}"
     );
     assert_eq!(count_test_backups(&world), [2; 2]);
@@ -190,9 +191,10 @@ fn a_cluster_that_is_added_during_the_outage_moves_too() {
     world.apply();
 
     let report = world.advance();
+    // The fake gives every cluster an old creation time, so the new one has missed its deadline too.
     assert_eq!(
         report.reasons(),
-        ["backup", "approval", "backup"],
+        ["backup", "approval", "backup", "diagnosis"],
         "{:#}",
         report.0
     );

@@ -1,6 +1,6 @@
 //! How few test backups `advance` takes.
 
-use crate::support::advance::world::World;
+use crate::support::advance::world::{OVERDUE_APPROVAL, World};
 
 #[test_with::executable(kustomize || kubectl)]
 #[test]
@@ -46,7 +46,7 @@ fn failed_test_backups_are_retried_twice_with_growing_pauses() {
 
     // Any good backup ends the wait.
     world.run_schedules();
-    world.advance().assert_reasons(["approval"; 2]);
+    assert_eq!(world.advance().reasons(), OVERDUE_APPROVAL);
 }
 
 #[test_with::executable(kustomize || kubectl)]

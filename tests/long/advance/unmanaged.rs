@@ -9,13 +9,26 @@ use crate::support::json::merge_patch;
 use crate::support::kube_api::pxc_path;
 use crate::support::kube_api::responses::failure;
 use crate::support::repo::TestRepo;
+use crate::support::stored_sites::operator_pod;
 use crate::support::two_sites::{CLUSTER, flux_kustomization, separate_sites};
 
 const CLUSTERS: &str = "perconaxtradbclusters";
 const TEMPLATE: &str = "ansible/db.yaml.j2";
 
+/// Returns a world in which `check` passes, because it may take the stored data on trust.
+fn start_without_keys(edit: impl FnOnce(&TestRepo)) -> World {
+    let world = World::healthy_with(|repo| {
+        edit(repo);
+        repo.append("leeward.yaml", "readSecrets: false\n");
+    });
+    for site in &world.sites {
+        site.api.put(operator_pod("1.20.0"));
+    }
+    world
+}
+
 fn start() -> World {
-    let world = World::healthy();
+    let world = start_without_keys(|_| {});
     change(&world, |repo| {
         repo.git(&["rm", "-q", "-r", "us"]);
         repo.replace("leeward.yaml", "'us:shop/db'", "shop/db");
@@ -210,7 +223,7 @@ fn git_needs_no_cluster_but_a_named_one_has_to_exist() {
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn each_difference_has_its_entry_for_the_configuration() {
-    let mut world = World::healthy_with(separate_sites);
+    let mut world = start_without_keys(separate_sites);
     change(&world, |repo| {
         for site in ["eu", "us"] {
             repo.write(
@@ -245,7 +258,7 @@ fn a_forbidden_list_is_a_warning_and_a_failed_one_an_error() {
         (failure(403, "Forbidden", "forbidden"), 0),
         (Response::Disconnect, 4),
     ] {
-        let mut world = World::healthy_with(separate_sites);
+        let mut world = start_without_keys(separate_sites);
         world.sites[1]
             .api
             .server
@@ -260,18 +273,23 @@ fn a_forbidden_list_is_a_warning_and_a_failed_one_an_error() {
 
 #[test_with::executable(kustomize || kubectl)]
 #[test]
-fn forbidden_keys_and_backups_are_reported_as_unchecked() {
+fn forbidden_keys_and_backups_of_a_named_cluster_fail_the_check() {
     let mut world = start();
     world.sites[1].api.deny("get", "secrets");
-    let report = check(&mut world, &["--context", "us", "--read-secrets"]);
-    assert_mentions(&report, &["grant `get`"]);
+    let run = world.run(&["check", "--context", "us", "--read-secrets"]);
+    assert!(
+        run.code == 4 && run.stdout.contains("grant `get`"),
+        "{run:?}"
+    );
 
     world.sites[1]
         .api
         .deny("list", "perconaxtradbclusterbackups");
     assert_eq!(
-        check(&mut world, &[])["clusters"][1]["restore"],
-        "not-checked"
+        world
+            .run(&["check", "--context=us", "--format=json"])
+            .json()["clusters"][0]["restore"],
+        "cannot-tell"
     );
     let report = world.advance();
     assert_eq!(report.reasons(), ["no-failure"]);

@@ -3,9 +3,10 @@
 use leeward_adapters::forge::ForgeKind;
 use serde_json::json;
 
-use crate::support::advance::world::{Advance, LOST_BUCKET, World, list_backup};
+use crate::support::advance::world::{Advance, LOST_BUCKET, OVERDUE_APPROVAL, World, list_backup};
 use crate::support::forge::fake::endpoints;
 use crate::support::http::Response;
+use crate::support::live_cluster::{backup_job, backup_pod};
 use crate::support::s3::{FakeS3, s3_error};
 use crate::support::two_sites::{CLUSTER, MANIFEST};
 
@@ -64,7 +65,7 @@ fn a_cluster_whose_restores_cannot_be_listed_is_not_called_protected() {
 
     let report = world.advance();
 
-    assert_eq!(list_verdicts(&report), ["unknown", "protected"]);
+    assert_eq!(list_verdicts(&report), ["unknown", "reported"]);
     assert_eq!(report.warnings(), ["integrity-not-checked"]);
 }
 
@@ -89,7 +90,7 @@ fn successful_retries_do_not_use_up_the_attempts() {
         world.run_backups();
     }
 
-    assert_eq!(list_verdicts(&world.advance()), ["protected"; 2]);
+    assert_eq!(list_verdicts(&world.advance()), ["reported"; 2]);
 }
 
 #[test_with::executable(kustomize || kubectl)]
@@ -113,7 +114,8 @@ fn a_cluster_that_is_renamed_during_a_failover_fails_over_again() {
     world.apply();
     world.run_schedules();
 
-    world.advance().assert_reasons(["approval"; 2]);
+    // The fake gives every cluster an old creation time, from which the deadline counts.
+    assert_eq!(world.advance().reasons(), OVERDUE_APPROVAL);
 }
 
 #[test_with::executable(kustomize || kubectl)]
@@ -129,7 +131,7 @@ fn a_gap_in_the_binlogs_gets_a_limited_number_of_backups() {
 
         let report = world.advance();
         report.assert_reasons([expected, "no-failure"]);
-        assert_eq!(list_verdicts(&report), ["unprotected", "protected"]);
+        assert_eq!(list_verdicts(&report), ["unprotected", "reported"]);
         world.run_backups();
         world.pass_minutes(60);
     }
@@ -282,4 +284,85 @@ fn a_failure_without_a_cause_needs_a_person_until_its_retry_succeeds() {
     }
 
     assert_eq!(list_verdicts(&world.advance()), ["protected"; 2]);
+}
+
+/// Lets a Backup of `eu` run, and returns its name.
+fn start_backup(world: &mut World) -> String {
+    world.pass_minutes(10);
+    let site = &world.sites[0];
+    site.schedule_backup(world.now);
+    site.start_backups();
+
+    let mut backup = site.backups().pop().unwrap();
+    backup["metadata"]["creationTimestamp"] = world.now.to_string().into();
+    let name = backup["metadata"]["name"].as_str().unwrap().to_owned();
+    site.api.put(backup);
+    name
+}
+
+/// Asserts that `advance` is calm at first, and needs a person ten minutes later.
+fn assert_alarm_follows(world: &mut World, expected: &str) {
+    assert_eq!(world.advance().state(), "idle");
+    world.pass_minutes(10);
+
+    let report = world.advance();
+
+    assert_eq!(report.state(), "needs-person");
+    assert_eq!(list_verdicts(&report), ["unprotected", "reported"]);
+    let message = report.clusters()[0]["message"].as_str().unwrap();
+    assert!(message.contains(expected), "{message}");
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_job_that_has_ended_without_a_result_in_its_backup_names_the_operator() {
+    let mut world = World::healthy();
+    let name = start_backup(&mut world);
+    let mut job = backup_job(&name, Some("BackoffLimitExceeded"));
+    job["metadata"]["namespace"] = "shop".into();
+    job["status"]["conditions"][0]["lastTransitionTime"] = world.now.to_string().into();
+    world.sites[0].api.put(job);
+
+    assert_alarm_follows(&mut world, "the operator has not recorded its result");
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_pod_that_cannot_start_needs_a_person() {
+    let mut world = World::healthy();
+    let name = start_backup(&mut world);
+    let mut job = backup_job(&name, None);
+    job["status"] = json!({});
+    let waiting = json!({"state": {"waiting": {"reason": "CreateContainerConfigError"}}});
+    let pod = backup_pod("xb-1", &name, &world.now.to_string(), "Pending", &waiting);
+    job["spec"]["selector"] = json!({"matchLabels": pod["metadata"]["labels"]});
+    for mut object in [job, pod] {
+        object["metadata"]["namespace"] = "shop".into();
+        world.sites[0].api.put(object);
+    }
+
+    assert_alarm_follows(&mut world, "CreateContainerConfigError");
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_target_whose_key_can_only_read_is_skipped() {
+    let mut world = World::healthy_with(|repo| repo.append("leeward.yaml", "readSecrets: true\n"));
+    world.order_targets(&["new", "spare"]);
+    // With keys, the fake servers accept only this bucket.
+    world
+        .person
+        .replace("leeward.yaml", "bucket: dr", "bucket: pxc");
+    world.person.replace("leeward.yaml", r#""dr""#, r#""pxc""#);
+    world.person.commit("Use another bucket");
+    world.push();
+    world
+        .new
+        .server
+        .intercept(|request| (request.method == "PUT").then(|| s3_error(403, "AccessDenied")));
+    world.start_outage();
+
+    world.advance().assert_reasons(["approval"; 2]);
+
+    assert!(world.only_open_pull().title.ends_with("to spare"));
 }

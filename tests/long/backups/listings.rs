@@ -9,7 +9,7 @@ use crate::support::http::{Request, Response};
 use crate::support::object_store::ListVersion;
 use crate::support::proxy::{behind_proxy, start_proxy, with_password};
 use crate::support::s3::{
-    EMPTY_LIST, FakeS3, KEY_VARIABLES, repo_with_storages, s3_error, storage_spec, url_contains,
+    EMPTY_LIST, FakeS3, KEY_FILE, repo_with_storages, s3_error, storage_spec, url_contains,
 };
 use crate::support::stored_backup::{Objects, binlog};
 use crate::support::stored_sites::StoredSites;
@@ -222,17 +222,15 @@ fn force_path_style_allows_no_other_style() {
         let mut repo = repo_with_storages(&json!({"a": storage}));
         repo.set_env("HTTP_PROXY", &with_password(&start_proxy()));
 
-        let run = repo.leeward_with_env(
-            &[
-                "diagnose",
-                "--cluster=db",
-                "--storage",
-                "a",
-                "--format",
-                "json",
-            ],
-            &KEY_VARIABLES,
-        );
+        repo.write("../key.env", KEY_FILE);
+
+        let run = repo.leeward(&[
+            "diagnose",
+            "--cluster=db",
+            "--storage=a",
+            "--credentials=../key.env",
+            "--format=json",
+        ]);
 
         assert_eq!(run.json()["places"][0]["cause"], cause, "{run:?}");
         assert_eq!(s3.server.requests().iter().all(is_path_style), is_forced);

@@ -232,15 +232,11 @@ fn an_unreachable_remote_does_not_hold_up_other_clusters() {
 }
 
 #[test]
-fn a_named_cluster_behind_an_unreachable_remote_fails_the_check() {
+fn an_unreachable_remote_fails_the_check_because_it_may_have_a_cluster() {
     let bases = Bases::start();
     let repo = two_sites(&bases.entry("v1"), &unreachable_entry());
-    assert_eq!(leeward(&repo, &["check"]).code, 0);
 
-    repo.append("leeward.yaml", "deployedRoots: [us]\n");
-    repo.commit("Declare the root");
-
-    let run = leeward(&repo, &["check"]);
+    let run = leeward(&repo, &["check", "--git-only"]);
     assert!(
         run.code == EXTERNAL && run.stdout.contains("failed to fetch"),
         "{run:?}"

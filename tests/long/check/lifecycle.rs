@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use crate::support::check::{check, healthy_sites};
-use crate::support::exit_code::SUCCESS;
+use crate::support::exit_code::{EXTERNAL, SUCCESS};
 use crate::support::readiness::site_entry;
 use crate::support::stored_sites::StoredSites;
 use crate::support::two_sites::SITES;
@@ -31,14 +31,13 @@ fn check_warns_about_binlogs_that_expire_before_their_backup() {
 }
 
 #[test]
-fn unreadable_rules_are_named_and_raise_no_alarm() {
+fn unreadable_rules_leave_the_result_open_and_name_the_right() {
     let stored = healthy_sites();
     stored.site("us").old.deny_lifecycle_rules();
 
-    let report = check(&stored, &[], SUCCESS);
+    let report = check(&stored, &[], EXTERNAL);
 
-    assert_eq!(report["state"], "ready");
-    assert_eq!(finding_levels(&report, "us"), ["note"]);
+    assert_eq!(site_entry(&report, "us")["restore"], "cannot-tell");
     assert!(report.to_string().contains("s3:GetLifecycleConfiguration"));
 }
 

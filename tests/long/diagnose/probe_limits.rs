@@ -120,17 +120,9 @@ fn rejected_keys_from_the_environment_do_not_justify_a_rotation() {
     let mut repo = repo_with_storages(&json!({"minio-a": storage.spec("a")}));
     repo.enable_details();
     let run = repo.leeward_with_env(&["diagnose", "--cluster", "db"], &KEY_VARIABLES);
-    assert!(run.stdout.starts_with("AccessKeyUnknown: "), "{run:?}");
-    assert!(
-        run.stdout.lines().next().unwrap().ends_with(" (possible)"),
-        "{run:?}"
-    );
-    assert!(
-        one_line(&run.stdout).contains("; keys of the environment; "),
-        "{run:?}"
-    );
+    assert!(run.stdout.starts_with("CannotTell: "), "{run:?}");
 
-    let next = "Next: leeward diagnose --cluster pxc/db --storage minio-a --credentials FILE\n";
+    let next = "Next: leeward diagnose --cluster pxc/db --context NAME\n";
     assert!(run.stdout.ends_with(next), "{run:?}");
 
     // Keys that the user names explicitly count as the cluster's.

@@ -132,7 +132,7 @@ fn refuses_a_broken_config() {
         "error: failed to read config `leeward.yaml`\n\
         caused by: targets.nas: unknown field `endpont`, expected one of `type`, `endpoint`, \
         `bucket`, `prefix`, `region`, `credentialsSecret`, `keyExpires`, `ca`, `verifyTLS`, `storageClass`, \
-        `size`, `accessModes`, `quota` at line 15 column 5\n\
+        `size`, `accessModes`, `quota`, `retention` at line 15 column 5\n\
         hint: endpoint: …\n",
     );
 

@@ -10,6 +10,9 @@ use crate::support::live_sites::LiveSites;
 use crate::support::repo::{NOW, Run};
 use crate::support::two_sites::{CONFIG, succeeded_backup};
 
+/// No server answers for the targets of these tests, and their Secrets do not exist.
+const ACCEPT_RISKS: &str = "--accept-risk=secret-missing,target-unusable";
+
 const FAILOVER: &str = "--storage old --to new";
 const JSONNET: (&str, &str) = ("db.jsonnet", "{ kind: 'PerconaXtraDBCluster' }\n");
 const TERRAFORM: (&str, &str) = (
@@ -112,7 +115,7 @@ fn a_release_whose_storages_are_hidden_passes_every_stage() {
 
     // `LiveSites::run` tries each hint in a shell, which lacks the variables for hidden values.
     let run_plan = |flags: &str, form: &str| {
-        let line = format!("plan {flags} --context eu {form}");
+        let line = format!("plan {flags} --context eu {form} {ACCEPT_RISKS}");
         let args: Vec<&str> = line.split(' ').collect();
         let output = live.sites.repo.leeward_command(&args).output().unwrap();
         Run::from_output(output).success()
@@ -195,7 +198,9 @@ fn every_action_has_a_block_and_a_script() {
         );
 
         let run = live
-            .run(&format!("plan {flags} --context eu --direct"))
+            .run(&format!(
+                "plan {flags} --context eu --direct {ACCEPT_RISKS}"
+            ))
             .success();
         assert!(run.stdout.contains("undoes this patch"), "{run:?}");
         let script = format!("kubectl() {{ echo \"called $*\"; }}\n{}", run.stdout);

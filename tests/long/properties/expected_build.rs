@@ -134,13 +134,7 @@ fn check_moved_schedule(expected: &ExpectedRecovery, old: &Value, new: &Value) {
     } else {
         &new["retention"]["count"]
     };
-    let expected_count = if expected.is_buffer {
-        &json!(2)
-    } else {
-        old_count
-    };
-
-    assert_eq!(new_count, expected_count, "retention count: {old} {new}");
+    assert_eq!(new_count, old_count, "retention count: {old} {new}");
 
     // A `retention` that leeward has rewritten must be complete.
     if let Some(retention) = new["retention"].as_object()
@@ -148,12 +142,8 @@ fn check_moved_schedule(expected: &ExpectedRecovery, old: &Value, new: &Value) {
     {
         let fields: Vec<&str> = retention.keys().map(String::as_str).collect();
         assert_eq!(fields, ["count", "deleteFromStorage", "type"]);
-        // A buffer always deletes expired backups. Otherwise the old setting or its default
-        // applies.
-        let expected_deletion = match old["retention"].get("deleteFromStorage") {
-            Some(old_setting) if !expected.is_buffer => old_setting.clone(),
-            _ => json!(true),
-        };
+        let old_setting = old["retention"].get("deleteFromStorage");
+        let expected_deletion = old_setting.cloned().unwrap_or(json!(true));
         assert_eq!(retention["deleteFromStorage"], expected_deletion);
     }
 

@@ -8,7 +8,7 @@ use crate::support::forge::hosted_repo::{HostedRepo, run_without_leak};
 use crate::support::http::{Response, Server};
 use crate::support::live_cluster::{backup_pod, failed_container};
 use crate::support::repo::{LONG_AGO, Run, TestRepo};
-use crate::support::stored_sites::StoredSites;
+use crate::support::stored_sites::{StoredSites, operator_pod};
 use crate::support::two_sites::{SITES, flux_kustomization};
 
 /// The kubeconfig of a job, in its clone.
@@ -31,6 +31,7 @@ impl Estate {
             &format!("forge: {}\nreadSecrets: true\n", forge.name()),
         );
         for (site, layout) in SITES.into_iter().zip(layouts) {
+            stored.site(site).api.put(operator_pod("1.20.0"));
             stored.site(site).add_backup("daily", "03:00", 100);
             stored.site(site).add_binlog("09:00", "91-150");
             layout.apply(&repo, site);

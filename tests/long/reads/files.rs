@@ -180,7 +180,11 @@ fn a_broken_lower_layer_fails_only_the_check_of_its_cluster() {
         repo.leeward(&["check", "--cluster", "us/values:db"]).code,
         FOUND
     );
-    assert_eq!(repo.leeward(&["check", "--cluster", "eu:db"]).code, SUCCESS);
+    assert_eq!(
+        repo.leeward(&["check", "--cluster", "eu:db", "--git-only"])
+            .code,
+        SUCCESS
+    );
 }
 
 #[test]

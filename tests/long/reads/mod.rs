@@ -2,6 +2,7 @@
 
 pub(crate) mod estate;
 mod files;
+mod good_news;
 mod helm_syntax;
 pub(crate) mod layouts;
 mod outcome;

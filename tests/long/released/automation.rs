@@ -185,6 +185,20 @@ fn read_report(world: &World, program: &str, command: &str) -> Value {
     })
 }
 
+/// Returns the results of a run without keys as releases up to 0.5.0 worded them. They called a cluster
+/// `protected` without reading its backup, and `check` passed what it had skipped.
+fn with_former_wording(current: &Value) -> Value {
+    let mut text = current
+        .to_string()
+        .replace(r#""reported""#, r#""protected""#);
+    if current["args"] == "check" {
+        text = text
+            .replace(r#""cannot-tell""#, r#""not-checked""#)
+            .replace(r#""exit_code":4"#, r#""exit_code":0"#);
+    }
+    serde_json::from_str(&text).unwrap()
+}
+
 /// Takes an outage to the proposal of its failback, and returns the reports on the way.
 fn play_outage(program: &str) -> Vec<Value> {
     let mut world = World::healthy_with(separate_sites);
@@ -236,7 +250,7 @@ fn advance_and_check_keep_their_json() {
         assert_eq!(recording.lines().count(), count);
         for (line, current) in recording.lines().zip(&reports) {
             let released = serde_json::from_str(line).unwrap();
-            let lost = find_lost_value(&released, current, "");
+            let lost = find_lost_value(&released, &with_former_wording(current), "");
             assert_eq!(lost, None, "{release}: {current}");
         }
     }
@@ -267,7 +281,7 @@ fn read_verdicts(program: &str) -> Value {
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn advance_keeps_its_verdicts() {
-    let current = read_verdicts(LEEWARD);
+    let current = with_former_wording(&read_verdicts(LEEWARD));
 
     for release in [V0_4, V0_5] {
         let released = read_or_record_json(release, "verdicts.json", read_verdicts);

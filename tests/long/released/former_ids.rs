@@ -33,8 +33,11 @@ fn read_proposals(scenario: &str) -> (TestRepo, Vec<RecordedStep>) {
 }
 
 fn repeat(repo: &TestRepo, step: &RecordedStep) {
-    repo.leeward(&step.args.split(' ').collect::<Vec<_>>())
-        .success();
+    repo.leeward_with_env(
+        &step.args.split(' ').collect::<Vec<_>>(),
+        step.upgrade_variables(),
+    )
+    .success();
 }
 
 fn list_branches(repo: &TestRepo) -> String {

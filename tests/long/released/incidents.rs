@@ -10,6 +10,7 @@ use serde_json::Value;
 
 use super::json::find_lost_value;
 use super::{V0_1_SECOND, V0_1_THIRD, V0_2, V0_3, V0_4, V0_5, fixture};
+use crate::support::exit_code::FOUND;
 use crate::support::repo::{TestRepo, copy_dir, kustomize_build};
 
 /// One run of the released program.
@@ -25,6 +26,17 @@ pub(super) struct RecordedStep {
     pub(super) commit: String,
     exit_code: i32,
     output: Value,
+}
+
+impl RecordedStep {
+    /// Returns the variables with which the changelog says to keep the result of the release.
+    pub(super) fn upgrade_variables(&self) -> &'static [(&'static str, &'static str)] {
+        if self.output["action"] == "buffer" && self.output["stage"] == "protect" {
+            &[("LEEWARD_RETENTION", "2")]
+        } else {
+            &[]
+        }
+    }
 }
 
 /// Asserts that the new branch has the trailers and the files of the recorded commit.
@@ -78,7 +90,15 @@ fn replay_in(repo: &TestRepo, release: &str, scenario: &str) {
         repo.git(&["reset", "-q", "--hard", &step.base]);
 
         let args: Vec<&str> = step.args.split(' ').chain(["--format", "json"]).collect();
-        let run = repo.leeward(&args);
+        let run = repo.leeward_with_env(&args, step.upgrade_variables());
+        if scenario == "ordered_targets" && args[0] == "check" {
+            // The changelog asks for `retention` in this buffer, and the recorded commit lacks it.
+            assert!(
+                run.code == FOUND && run.stdout.contains("buffer-capacity"),
+                "{run:?}"
+            );
+            continue;
+        }
         assert_eq!(run.code, step.exit_code, "{args:?}: {}", run.stderr);
         let lost = find_lost_value(&step.output, &run.json(), "");
         assert_eq!(lost, None, "{args:?}: {}", run.stdout);

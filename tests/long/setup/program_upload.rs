@@ -3,12 +3,15 @@
 use crate::support::release::ReleaseServer;
 use crate::support::setup::{init, list_commands, read_yaml, unconfigured_repo};
 
+/// Keeps `advance` in the pipeline. A `CronJob` could not clone the local remote.
+const ACCEPT: &str = "--accept-risk=shared-secrets";
+
 #[test]
 fn without_a_release_the_program_goes_into_the_repository() {
     let repo = unconfigured_repo();
     let remote = repo.add_remote("origin");
     let find_upload = || {
-        let report = init(&repo, &["--ci", "gitea"]);
+        let report = init(&repo, &["--ci", "gitea", ACCEPT]);
         let commands = list_commands(&report);
         commands
             .into_iter()
@@ -35,7 +38,14 @@ fn without_a_release_the_program_goes_into_the_repository() {
     assert_eq!(find_upload(), None);
 
     let release = ReleaseServer::start();
-    let again = repo.leeward(&["init", "--ci", "gitea", "--release-url", &release.url()]);
+    let again = repo.leeward(&[
+        "init",
+        "--ci",
+        "gitea",
+        ACCEPT,
+        "--release-url",
+        &release.url(),
+    ]);
     let line = format!("LEEWARD_ARCHIVE_URL: \"{}/leeward-", release.url());
     assert!(again.stdout.contains(&line), "{again:?}");
     assert_eq!(read_yaml(&repo, ".gitea/workflows/leeward.yml"), workflow);

@@ -35,7 +35,7 @@ fn each_forge_gets_its_schedule_and_its_cost() {
         github.com  | github                | 7 * * * *    | 60m   | 750 CI minutes a month, of the free plan's 2000
         gitlab.com  | gitlab --interval 15m | */15 * * * * | 60m   | up to 2910 CI minutes a month, which exceeds
         git.example | gitlab --interval 15m | */15 * * * * | 20m   | only every ten minutes
-        git.example | gitea --interval 24h  | 7 6 * * *    | 1440m | 60 CI minutes a month on your own runners";
+        git.example | github --interval 24h | 7 6 * * *    | 1440m | 60 CI minutes a month on your own runners";
     for case in cases.lines() {
         let columns: Vec<&str> = case.split('|').map(str::trim).collect();
         let [host, flags, cron, delivered, cost] = columns.try_into().unwrap();
@@ -246,7 +246,7 @@ fn only_advance_and_check_get_the_environment_and_the_pushgateway() {
     ] {
         let repo = repo_on(host);
 
-        init(&repo, &format!("--ci {forge}"));
+        init(&repo, &format!("--ci {forge} --accept-risk shared-secrets"));
 
         let [jobs, check] = [WORKFLOW, CHECK_WORKFLOW]
             .map(|path| read_yaml(&repo, &path.replace("github", forge))[0]["jobs"].take());

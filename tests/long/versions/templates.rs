@@ -126,6 +126,7 @@ targets:
     size: 200Gi
     accessModes: [ReadWriteMany]
     quota: 3Ti
+    retention: 2
 clusters:
   clusters/prod/pxc:pxc/cluster1:
     OPERATOR

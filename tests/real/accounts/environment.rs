@@ -17,12 +17,6 @@ use crate::testbed::{program, pxc_objects};
 /// The folder with the stand-in for `gh`, and the roles of release d70c08c5.
 pub(super) const FIXTURES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/accounts");
 
-const LIMITED_SERVER: [&str; 3] = [
-    "--service-account-max-token-expiration=720h",
-    "--disable-admission-plugins=ValidatingAdmissionPolicy",
-    "--runtime-config=admissionregistration.k8s.io/v1/validatingadmissionpolicies=false,admissionregistration.k8s.io/v1/validatingadmissionpolicybindings=false",
-];
-
 pub(super) struct AccountEnv {
     pub(super) repo: TestRepo,
     pub(super) eu: ControlPlane,
@@ -30,8 +24,9 @@ pub(super) struct AccountEnv {
 }
 
 impl AccountEnv {
-    pub(super) fn start() -> Self {
-        let sites = [&[][..], &LIMITED_SERVER].map(|flags| {
+    /// `us_flags` are passed to the API server of `us`.
+    pub(super) fn start(us_flags: &'static [&'static str]) -> Self {
+        let sites = [&[][..], us_flags].map(|flags| {
             let site = ControlPlane::start_with_flags(&Arc::new(Sandbox::new()), flags).unwrap();
             pxc_objects::install_crds(&site);
             site.create_namespace("shop").unwrap();

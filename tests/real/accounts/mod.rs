@@ -17,7 +17,7 @@ const READ_CLUSTER: &str = "get pxc db -n shop -o name";
 const CLUSTER_NAME: &str = "perconaxtradbcluster.pxc.percona.com/db";
 
 pub(crate) fn have_only_the_rights_that_the_repository_needs(_testbed: &Testbed) {
-    let env = AccountEnv::start();
+    let env = AccountEnv::start(&["--service-account-max-token-expiration=720h"]);
     for (namespace, name) in [("kube-system", "dns"), ("shop", "settings")] {
         env.eu.apply(&env.add_config_map(namespace, name)).unwrap();
     }
@@ -30,6 +30,25 @@ pub(crate) fn have_only_the_rights_that_the_repository_needs(_testbed: &Testbed)
     withdraw_rights(&env);
     check_expiry(&env);
     drills::are_deployed_and_withdrawn(&env);
+}
+
+pub(crate) fn are_not_created_if_a_site_lacks_admission_policies(_testbed: &Testbed) {
+    let env = AccountEnv::start(&[
+        "--disable-admission-plugins=ValidatingAdmissionPolicy",
+        "--runtime-config=admissionregistration.k8s.io/v1/validatingadmissionpolicies=false,admissionregistration.k8s.io/v1/validatingadmissionpolicybindings=false",
+    ]);
+    env.merge();
+
+    let run = env.shell("leeward rbac --script --forge github | sh");
+
+    assert!(
+        run.code != 0
+            && run
+                .stderr
+                .contains("context us has no ValidatingAdmissionPolicy"),
+        "{run:?}"
+    );
+    env.expect("admin", &format!("get namespace {HOME}"), "NotFound");
 }
 
 /// The released roles also cover the namespace `blog`, which Git no longer has.
@@ -70,8 +89,6 @@ fn upgrade_released_roles(env: &AccountEnv) {
                 .any(|line| line.starts_with(&start) && line.ends_with(days)),
             "{run:?}"
         );
-        let warning = format!("context {site} has no ValidatingAdmissionPolicy");
-        assert_eq!(run.stderr.contains(&warning), site == "us", "{run:?}");
     }
 
     env.expect("preview", read_foreign, "Forbidden");

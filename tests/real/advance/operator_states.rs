@@ -1,5 +1,5 @@
-//! States of the real operator that look like others: a failed replay, a Backup in the queue, a stopped
-//! operator, and a schedule in another time zone.
+//! States of the real operator that look like others: a failed replay, a Backup in the queue, a pod
+//! without its Secret, a stopped operator, and a schedule in another time zone.
 
 use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::environment::{TwoSiteEnv, Variation};
 use super::rules::POD_ONLY_HOST;
 use crate::testbed::Testbed;
-use crate::testbed::operator::{CLUSTER, PodExit, START_TIMEOUT};
+use crate::testbed::operator::{CLUSTER, MISSING_SECRET, PodExit, START_TIMEOUT};
 use crate::testbed::pxc_cluster::{PxcCluster, object_name};
 use crate::testbed::wait::wait_until;
 use crate::verify_failures::recovery::GitOpsController;
@@ -16,13 +16,13 @@ use crate::verify_failures::recovery::GitOpsController;
 const ZONE: &str = "Asia/Kolkata";
 const ZONE_OFFSET: SignedDuration = SignedDuration::from_mins(330);
 
-pub(crate) fn a_failed_replay_needs_a_person_until_a_backup_follows(testbed: &Testbed) {
+pub(crate) fn a_failed_replay_needs_a_person_until_one_takes_a_backup(testbed: &Testbed) {
     let env = start(testbed, ["replay-a", "replay-b"], Variation::default());
     let pxc = &env.eu.pxc;
 
     create_restore(pxc, "invalid", "no-such-backup");
     run_restore(pxc, "invalid");
-    assert_protected(&env);
+    assert_calm(&env, "protected");
 
     create_restore(pxc, "replay", "before");
     run_restore(pxc, "replay");
@@ -36,8 +36,11 @@ pub(crate) fn a_failed_replay_needs_a_person_until_a_backup_follows(testbed: &Te
     );
     assert_eq!(count_test_backups(&env), 0);
 
-    env.run_schedules("after");
-    assert_protected(&env);
+    env.run_live_schedules("nightly");
+    expect_alarm(&env);
+
+    env.run_schedules("by-hand");
+    assert_calm(&env, "protected");
 }
 
 pub(crate) fn a_backup_that_waits_for_its_turn_is_not_stuck(testbed: &Testbed) {
@@ -53,17 +56,80 @@ pub(crate) fn a_backup_that_waits_for_its_turn_is_not_stuck(testbed: &Testbed) {
     pxc.wait_for_log(&["holding the lock", "\"name\":\"second\"", &pxc.log_marker()]);
 
     env.clock_lead = SignedDuration::from_mins(70);
-    assert_protected(&env);
+    assert_calm(&env, "reported");
+}
+
+pub(crate) fn a_backup_whose_pod_lacks_its_secret_needs_a_person(testbed: &Testbed) {
+    let mut env = start_with_movable_clock(testbed, ["keyless-a", "keyless-b"]);
+    let s3 = format!("{{bucket: b, region: us-east-1, credentialsSecret: {MISSING_SECRET}}}");
+    env.commit_and_apply(&format!(
+        "sed -i 's/^    storages:$/&\\n      keyless: {{type: s3, s3: {s3}}}/' eu/cluster.yaml"
+    ));
+
+    let pxc = &env.eu.pxc;
+    pxc.create_backup("blocked", "keyless");
+    let is_blocked = || {
+        let pods = json!(pxc.list("/api/v1", "pods")?).to_string();
+        pods.contains("CreateContainerConfigError")
+            .then_some(())
+            .ok_or(pods)
+    };
+    wait_until(START_TIMEOUT, is_blocked).unwrap();
+    pxc.operator
+        .wait_for_backup(&pxc.namespace, "blocked", "Starting")
+        .unwrap();
+    assert_calm(&env, "reported");
+
+    env.clock_lead = SignedDuration::from_mins(11);
+    let alarm = expect_alarm(&env);
+    assert!(
+        alarm["message"]
+            .to_string()
+            .contains("CreateContainerConfigError"),
+        "{alarm:#}"
+    );
+}
+
+/// Stops the operator during a backup whose Job then fails. Ends with a good backup.
+fn stop_operator_during_a_backup(env: &mut TwoSiteEnv<'_>) {
+    let operator = env.eu.pxc.operator;
+    let namespace = env.eu.pxc.namespace.clone();
+    env.eu.pxc.create_backup("orphan", "minio-a");
+    operator
+        .wait_for_backup(&namespace, "orphan", "Running")
+        .unwrap();
+    operator.stop().unwrap();
+    env.eu.pxc.run_shell(&format!(
+        r#"kubectl patch job xb-orphan -n {namespace} --type merge -p '{{"spec": {{"activeDeadlineSeconds": 1}}}}' &&
+           kubectl wait job xb-orphan -n {namespace} --for condition=Failed --timeout 2m"#
+    ));
+
+    assert_calm(env, "reported");
+    env.clock_lead = SignedDuration::from_mins(11);
+    let alarm = expect_alarm(env);
+    assert!(
+        alarm["hints"][0].to_string().contains("component=operator"),
+        "{alarm:#}"
+    );
+
+    env.clock_lead = SignedDuration::ZERO;
+    operator.restart().unwrap();
+    operator
+        .wait_for_backup(&namespace, "orphan", "Failed")
+        .unwrap();
+    env.run_schedules("again");
+    assert_calm(env, "reported");
 }
 
 pub(crate) fn a_stopped_operator_is_named_and_its_time_zone_is_followed(testbed: &Testbed) {
     let mut env = start_with_movable_clock(testbed, ["zone-a", "zone-b"]);
     let operator = env.eu.pxc.operator;
     let _exclusive = env.eu.pxc.lock_exclusively();
+    stop_operator_during_a_backup(&mut env);
 
     operator.stop().unwrap();
     env.eu.pxc.create_backup("ignored", "minio-a");
-    assert_protected(&env);
+    assert_calm(&env, "reported");
     for minutes in [11, 90] {
         env.clock_lead = SignedDuration::from_mins(minutes);
         let alarm = expect_alarm(&env);
@@ -76,7 +142,7 @@ pub(crate) fn a_stopped_operator_is_named_and_its_time_zone_is_followed(testbed:
     operator.restart_in_zone(ZONE).unwrap();
     env.clock_lead = SignedDuration::ZERO;
     env.run_pods();
-    assert_protected(&env);
+    assert_calm(&env, "reported");
 
     #[expect(
         clippy::disallowed_methods,
@@ -90,7 +156,7 @@ pub(crate) fn a_stopped_operator_is_named_and_its_time_zone_is_followed(testbed:
 
     // In UTC, a run would be overdue by now. In the operator's zone, one is only a day later.
     env.clock_lead = ZONE_OFFSET + SignedDuration::from_mins(30);
-    assert_protected(&env);
+    assert_calm(&env, "reported");
     env.clock_lead = SignedDuration::from_mins(24 * 60 + 15);
     let report = env.advance();
     assert_eq!(report["clusters"][0]["reason"], "backup", "{report:#}");
@@ -189,10 +255,10 @@ fn expect_alarm(env: &TwoSiteEnv<'_>) -> Value {
 }
 
 #[track_caller]
-fn assert_protected(env: &TwoSiteEnv<'_>) {
+fn assert_calm(env: &TwoSiteEnv<'_>, verdict: &str) {
     let report = env.advance();
     assert_eq!(report["state"], "idle", "{report:#}");
-    assert_eq!(report["protection"][0]["state"], "protected", "{report:#}");
+    assert_eq!(report["protection"][0]["state"], verdict, "{report:#}");
     assert_eq!(count_test_backups(env), 0);
 }
 

@@ -64,7 +64,8 @@ pub(crate) fn five_commands_set_up_a_pipeline_without_a_web_server(testbed: &Tes
     env.run_schedules("before");
     pipeline.api("PATCH", "", Some(&json!({"private": true})));
     let init = || {
-        let report = env.run_script("leeward init --ci gitea --format json");
+        let report =
+            env.run_script("leeward init --ci gitea --accept-risk shared-secrets --format json");
         list_commands(&serde_json::from_str(&report).unwrap())
     };
 
@@ -139,11 +140,11 @@ impl Pipeline<'_> {
         self.set_operator_version();
 
         env.run_script(&format!(
-            "leeward init --ci gitea --release-url {}",
+            "leeward init --ci gitea --accept-risk shared-secrets --release-url {}",
             release.url()
         ));
         env.run_script(&format!(
-            "leeward rbac --script | LEEWARD_PUSHGATEWAY={} sh",
+            "leeward rbac --script --accept-risk shared-secrets | LEEWARD_PUSHGATEWAY={} sh",
             self.gateway.url()
         ));
         repository.push(&FileTree::new(), "Add leeward").unwrap();

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use super::SECRET_KEY;
 use super::environment::{CheckEnv, in_minutes};
-use crate::support::exit_code::SUCCESS;
+use crate::support::exit_code::{EXTERNAL, SUCCESS};
 use crate::support::readiness::{result_about, site_entry};
 use crate::testbed::s3_server::{ROOT_SECRET, ROOT_USER};
 
@@ -125,8 +125,8 @@ fn unreadable_rules(env: &CheckEnv<'_>) {
         .unwrap();
     env.set_key("us", "keys", "sesame-backups", SECRET_KEY);
 
-    let report = env.check("", SUCCESS);
-    assert_eq!(findings(&report, "us"), [("bucket-lifecycle", "note")]);
+    let report = env.check("", EXTERNAL);
+    assert_eq!(site_entry(&report, "us")["restore"], "cannot-tell");
     assert!(report.to_string().contains("s3:GetLifecycleConfiguration"));
 
     allow(&["s3:GetLifecycleConfiguration"]);

@@ -83,21 +83,16 @@ fn missing_and_late_backups(env: &CheckEnv<'_>) {
 
 /// No operator runs here and the images show no version, so `versions` stays unchecked.
 fn healthy_setup(env: &CheckEnv<'_>) {
-    for (flags, unchecked) in [
-        ("", &["write", "forge", "versions"][..]),
-        ("--write-probe", &["forge", "versions"]),
-    ] {
-        let report = env.expect_ready(flags);
+    let report = env.expect_ready("");
 
-        assert_eq!(report["findings"], json!([]));
-        for cluster in SITES.map(|site| site_entry(&report, site)) {
-            assert_eq!(
-                checks_in_state(cluster, "not-checked"),
-                unchecked,
-                "{cluster:#}"
-            );
-            assert_eq!(cluster["findings"], json!([]));
-        }
+    assert_eq!(report["findings"], json!([]));
+    for cluster in SITES.map(|site| site_entry(&report, site)) {
+        assert_eq!(
+            checks_in_state(cluster, "not-checked"),
+            ["forge", "versions"],
+            "{cluster:#}"
+        );
+        assert_eq!(cluster["findings"], json!([]));
     }
     assert_eq!(env.new.objects("spare", "").unwrap(), []);
 }
@@ -164,16 +159,8 @@ fn flux_left_paused(env: &CheckEnv<'_>) {
     };
 
     annotate("kustomize.toolkit.fluxcd.io/reconcile=disabled");
-    let report = env.expect_ready("");
+    env.expect_in_us("", "controller-suspended");
     annotate("kustomize.toolkit.fluxcd.io/reconcile-");
-
-    let warns = |site| {
-        let findings = site_entry(&report, site)["findings"].as_array().unwrap();
-        findings
-            .iter()
-            .any(|finding| finding["id"] == "controller-suspended")
-    };
-    assert!(warns("us") && !warns("eu"), "{report:#}");
 }
 
 fn unusable_storage(env: &mut CheckEnv<'_>) {
@@ -215,12 +202,7 @@ fn expiring_and_limited_keys(env: &CheckEnv<'_>) {
         .create_user("sesame-reader", SECRET_KEY, "reader")
         .unwrap();
     env.set_key("us", "new-keys", "sesame-reader", SECRET_KEY);
-    let report = env.expect_ready("");
-    assert_eq!(
-        checks_in_state(site_entry(&report, "us"), "not-checked"),
-        ["write", "forge", "versions"]
-    );
-    env.expect_in_us("--write-probe", "AccessDenied");
+    env.expect_in_us("", "AccessDenied");
 
     // These keys may use only the folders of the failover, and have no admin rights.
     let use_new_key = |days: u32| {
@@ -242,7 +224,7 @@ fn expiring_and_limited_keys(env: &CheckEnv<'_>) {
     use_new_key(10);
     env.expect_in_us("", "key-expires");
     use_new_key(90);
-    env.expect_ready("--write-probe");
+    env.expect_ready("");
     env.set_key("us", "new-keys", ROOT_USER, ROOT_SECRET);
 }
 
@@ -271,7 +253,7 @@ fn unusable_target(env: &mut CheckEnv<'_>) {
     env.new
         .mc(&["quota", "set", "it/spare", "--size", "1"])
         .unwrap();
-    env.expect_in_both("--write-probe", &["QuotaExceeded"]);
+    env.expect_in_both("", &["QuotaExceeded"]);
     env.new.mc(&["rb", "it/spare"]).unwrap();
     env.expect_in_both("", &["BucketMissing"]);
     env.new.create_bucket("spare").unwrap();
@@ -305,7 +287,7 @@ fn target_that_is_not_minio(env: &CheckEnv<'_>) {
     env.sites
         .edit("leeward.yaml", &env.new.endpoint(), &versity.endpoint());
 
-    let report = env.expect_ready("--write-probe");
+    let report = env.expect_ready("");
 
     assert_eq!(
         checks_in_state(site_entry(&report, "us"), "not-checked"),

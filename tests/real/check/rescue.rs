@@ -53,7 +53,7 @@ pub(crate) fn finds_branch_rules_and_what_a_new_key_lacks(testbed: &Testbed) {
 
 fn missing_users_programs_and_recipients(job: &Job<'_>) {
     let workstation = job.run(&format!("unset LEEWARD_MINIO_ADMINS; {CHECK}"));
-    assert_eq!(workstation.success().json()["state"], "not-checked");
+    assert_eq!(workstation.json()["state"], "cannot-tell");
     job.expect_problem(
         &format!("LEEWARD_MINIO_ADMINS= {CHECK}"),
         KEY_PROBLEM,

@@ -3,8 +3,8 @@
 
 use std::collections::BTreeMap;
 use std::process::Command;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex};
 
 use jiff::{SignedDuration, Timestamp};
 use leeward_adapters::forge::ForgeKind;
@@ -17,7 +17,7 @@ use crate::support::forge::hosted_repo::{HostedRepo, run_without_leak};
 use crate::support::helm_chart;
 use crate::support::http::{Request, Response, Server};
 use crate::support::repo::{LONG_AGO, NOW, Run, TestRepo, deployed_manifests};
-use crate::support::s3::{EMPTY_LIST, is_signed, minio_header_error};
+use crate::support::s3::{EMPTY_LIST, is_for_marker, is_signed, minio_header_error, s3_error};
 use crate::support::suggestions::parse_leeward_args;
 use crate::support::two_sites::{CONTEXTS, SITES, files, merge_kubeconfigs};
 
@@ -27,6 +27,9 @@ pub(crate) const SECRET_VALUES: &str = "secret-values.yaml";
 /// An optional file beside the repository, with a JSON object. It maps each text that Flux replaces,
 /// such as a variable or ciphertext, to its value.
 pub(crate) const FILLED_IN: &str = "filled-in.json";
+
+/// The reasons of a run in which both clusters await an approval, and have missed their deadline.
+pub(crate) const OVERDUE_APPROVAL: [&str; 4] = ["approval", "approval", "diagnosis", "diagnosis"];
 
 /// A bucket that a probe with keys does not find.
 pub(crate) const LOST_BUCKET: &str = "lost";
@@ -48,6 +51,17 @@ pub(crate) fn list_backup(request: &Request) -> Option<Response> {
         .then(|| Response::new(200, listing))
 }
 
+/// Stores, returns or deletes the test object of a write probe.
+fn handle_marker(markers: &mut BTreeMap<String, Vec<u8>>, request: &Request) -> Response {
+    let path = request.path.clone();
+    match request.method.as_str() {
+        "PUT" => drop(markers.insert(path, request.body.clone())),
+        "DELETE" => drop(markers.remove(&path)),
+        _ => return Response::new(200, markers.get(&path).cloned().unwrap_or_default()),
+    }
+    Response::new(200, "")
+}
+
 /// An S3 server that denies anonymous requests, as MinIO does, unless it is down. A probe with keys
 /// passes only for the bucket `pxc`.
 #[derive(Clone)]
@@ -60,6 +74,7 @@ impl Storage {
     fn start() -> Self {
         let is_down = Arc::new(AtomicBool::new(false));
         let shared = Arc::clone(&is_down);
+        let markers = Mutex::default();
         let server = Server::start(move |request| {
             if shared.load(Ordering::SeqCst) {
                 Response::Disconnect
@@ -67,6 +82,10 @@ impl Storage {
                 Response::new(200, "")
             } else if request.path.starts_with(&format!("/{LOST_BUCKET}")) && is_signed(request) {
                 minio_header_error(404, "NoSuchBucket")
+            } else if is_for_marker(request) && is_signed(request) {
+                handle_marker(&mut markers.lock().unwrap(), request)
+            } else if request.parameter("lifecycle").is_some() {
+                s3_error(404, "NoSuchLifecycleConfiguration")
             } else if let Some(listing) = list_backup(request) {
                 listing
             } else if request.path.starts_with("/pxc") && is_signed(request) {

@@ -19,6 +19,7 @@ use super::write::{TreeChanges, can_hold_file};
 /// The trailer that lists the clusters of a proposal, separated by spaces.
 const CLUSTERS_TRAILER: &str = "Leeward-Clusters";
 const KEY_CREATOR_TRAILER: &str = "Leeward-Key-Creator";
+const OBSTACLE_TRAILER: &str = "Leeward-Obstacle";
 
 /// The result of merging a branch into the base.
 pub enum BranchMerge<'repo> {
@@ -114,6 +115,16 @@ impl Repository {
         incident: &str,
     ) -> anyhow::Result<Option<String>> {
         self.find_trailer(tip, base, incident, KEY_CREATOR_TRAILER)
+    }
+
+    /// Returns the id of the warning with which a branch was proposed although its backups would fail.
+    pub fn proposed_obstacle(
+        &self,
+        tip: &Commit,
+        base: &Commit,
+        incident: &str,
+    ) -> anyhow::Result<Option<String>> {
+        self.find_trailer(tip, base, incident, OBSTACLE_TRAILER)
     }
 
     /// Returns the newest value of a trailer in the incident's commits in `base..tip`.

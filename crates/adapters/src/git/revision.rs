@@ -147,12 +147,16 @@ impl Repository {
         }
     }
 
-    /// Suggests `--base` with the default base, if there is one.
+    /// Suggests `--base` with the default base, if there is one. Without a remote, that is the
+    /// checked-out branch, which may be the very branch that is under review.
     fn base_hint(&self) -> Hint {
-        self.default_base().map_or_else(
-            |_| hints::choose_base(),
-            |base| Hint::flag(Flag::BASE, base.name),
-        )
+        let has_remote = self.default_remote().is_ok_and(|remote| remote.is_some());
+        match self.default_base() {
+            Ok(base) if has_remote || ["main", "master"].contains(&base.name.as_str()) => {
+                Hint::flag(Flag::BASE, base.name)
+            }
+            _ => hints::choose_base(),
+        }
     }
 
     fn default_base(&self) -> anyhow::Result<Base> {

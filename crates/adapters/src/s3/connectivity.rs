@@ -105,6 +105,7 @@ async fn connect(
                     .log
                     .push_line(format!("connection: {url} ({}) is taken", address.ip()));
                 recorder.add_summary("connection ok");
+                recorder.log.address = Some(address);
                 recorder.log.has_reached_host = true;
                 return true;
             }

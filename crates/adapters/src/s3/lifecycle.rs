@@ -113,6 +113,10 @@ impl Bucket {
                 )
             }),
             (404, Some("NoSuchLifecycleConfiguration")) => Ok(Vec::new()),
+            (501, _) => Err(RequestError::new(
+                ErrorReason::NotModelled,
+                "the server does not report its rules",
+            )),
             _ => Err(refusal_error(ReadKind::Lifecycle, response)),
         }
     }

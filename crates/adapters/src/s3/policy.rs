@@ -9,6 +9,13 @@ use serde_json::{Value, json};
 
 use super::S3Location;
 
+/// `check` needs the lifecycle rules to see whether the server deletes backups.
+const BUCKET_ACTIONS: [&str; 3] = [
+    "s3:GetBucketLocation",
+    "s3:GetLifecycleConfiguration",
+    "s3:HeadBucket",
+];
+
 /// `s3:PutObject` also covers the parts of a multipart upload.
 const OBJECT_ACTIONS: [&str; 4] = [
     "s3:AbortMultipartUpload",
@@ -54,7 +61,7 @@ pub fn backup_policy(locations: &[S3Location], is_old_minio: bool) -> Value {
     let mut statements = vec![
         // `HeadBucket` has no prefix, so the conditional `s3:ListBucket` below does not cover it.
         allow(
-            &["s3:GetBucketLocation", "s3:HeadBucket"],
+            &BUCKET_ACTIONS,
             prefixes_by_bucket
                 .keys()
                 .map(|bucket| bucket_arn(bucket))
@@ -139,7 +146,7 @@ mod tests {
         assert_eq!(
             policy["Statement"],
             json!([
-                {"Effect": "Allow", "Action": ["s3:GetBucketLocation", "s3:HeadBucket"], "Resource": [arn("a"), arn("b")]},
+                {"Effect": "Allow", "Action": ["s3:GetBucketLocation", "s3:GetLifecycleConfiguration", "s3:HeadBucket"], "Resource": [arn("a"), arn("b")]},
                 {"Effect": "Allow", "Action": OBJECT_ACTIONS, "Resource": [arn("a/c1/*"), arn("a/c10/*"), arn("b/*")]},
                 {"Effect": "Allow", "Action": ["s3:ListBucket"], "Resource": [arn("a")],
                     "Condition": {"StringLike": {"s3:prefix": ["c1/*", "c10/*"]}}},

@@ -5,7 +5,7 @@
 use jiff::Timestamp;
 use serde_json::{Value, json};
 
-use super::{DeletionPlan, DeletionReview, IncidentFacts};
+use super::{DeletionPlan, DeletionReview, IncidentFacts, SiteRestores};
 use crate::integrity::CheckedBackup;
 use crate::model::backup::BackupSpec;
 use crate::model::observed::{BackupObject, RestoreObject, TestedChange};
@@ -34,7 +34,7 @@ pub(crate) struct Case {
     pub(crate) backups: Vec<BackupObject>,
     pub(crate) checked: Vec<CheckedBackup>,
     pub(crate) restores: Option<Vec<RestoreObject>>,
-    pub(crate) foreign_restores: Vec<RestoreObject>,
+    pub(crate) foreign_restores: Vec<SiteRestores>,
     pub(crate) is_stopped: bool,
     pub(crate) incidents: IncidentFacts,
     pub(crate) selected: Vec<String>,

@@ -26,7 +26,7 @@ pub use binlogs::LeftBinlogs;
 pub(crate) use data::BackupData;
 pub(crate) use rclone::{ClusterSite, delete_file_command};
 pub(crate) use review::{ALL_BACKUPS, Hold, Release, Verdict};
-pub use review::{DeletionPlan, DeletionReview, Expiry, IncidentFacts};
+pub use review::{DeletionPlan, DeletionReview, Expiry, IncidentFacts, SiteRestores};
 pub use variable_check::list_variable_checks;
 pub(crate) use volume::{BackupVolume, describe_volumes};
 

@@ -20,9 +20,9 @@ use super::probe::results::{
     probe_notes, scan_probe,
 };
 use super::scan::line_subject::StorageHosts;
+use super::weigh::health::review_health;
 use super::weigh::judge::{Judgement, judge_logs};
 use super::weigh::suspect::Suspect;
-use super::weigh::unrestorable::apply_restorability;
 use super::weigh::unused_storages::{
     is_failed_unused_probe, retired_locations, unused_storage_notes, without_unused_endpoints,
 };
@@ -182,10 +182,7 @@ fn build_diagnosis(
         leading.confidence = leading.confidence.min(Confidence::Likely);
     }
     if let Some(observed) = &evidence.observed {
-        downgrade_if_no_backup_is_due(&mut leading, observed);
-        if leading.cause == Cause::Healthy {
-            apply_restorability(&mut leading, observed);
-        }
+        notes.extend(review_health(&mut leading, observed));
     }
     other_failures.retain(|other| other.suspect.cause != Cause::Healthy);
     other_failures.sort_by_key(|other| Reverse(other.suspect.confidence));
@@ -210,30 +207,6 @@ fn build_diagnosis(
         notes,
         context,
         other_failures,
-    }
-}
-
-/// Weakens a `Healthy` result if the cluster is paused, has no schedule, or could not be read:
-/// earlier successes then do not show that another backup will run.
-fn downgrade_if_no_backup_is_due(leading: &mut Suspect, observed: &Observed) {
-    if leading.cause != Cause::Healthy {
-        return;
-    }
-
-    let Some(cluster) = &observed.cluster else {
-        leading.confidence = leading.confidence.min(Confidence::Likely);
-        return;
-    };
-    let has_no_schedule = observed
-        .backup_spec
-        .as_ref()
-        .is_some_and(|spec| spec.schedules.is_empty());
-    if cluster.is_paused || has_no_schedule {
-        leading.confidence = Confidence::Possible;
-    }
-    if cluster.is_paused {
-        leading.cause = Cause::CannotTell;
-        leading.advice = leading.cause.into();
     }
 }
 

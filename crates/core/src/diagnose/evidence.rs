@@ -12,6 +12,7 @@ use super::objects::observed::Observed;
 use super::parse::{ErrorFields, Peer};
 use super::scan::line_match::LineMatch;
 use super::scan::line_subject::LineSubject;
+use super::scan::reconciled::ReconciledObject;
 use super::scan::uploads::LinePosition;
 use super::text::log_time::LogTime;
 use crate::model::cause::Confidence;
@@ -184,6 +185,8 @@ pub struct MatchedLines {
     pub(super) is_from_collector: bool,
     /// The pod that wrote the lines, if the log combines several pods.
     pub(super) writer_pod: Option<String>,
+    /// The object that lines of the operator are about.
+    object: Option<ReconciledObject>,
     /// The job that the lines are from.
     pub(super) job: Option<Job>,
     /// Whom the failing call went to, as far as the lines themselves show it.
@@ -249,16 +252,15 @@ impl Log {
                 && matched.is_from_collector == is_from_collector
                 && (matched.job, matched.peer) == (found.job, found.peer)
         };
-        let find_group = |subject: &LineSubject, writer_pod: &Option<String>| {
+        let find_group = |group: (&LineSubject, &Option<String>, &Option<ReconciledObject>)| {
             self.sightings.iter().position(|matched| {
                 is_similar(matched)
-                    && matched.subject == *subject
-                    && matched.writer_pod == *writer_pod
+                    && (&matched.subject, &matched.writer_pod, &matched.object) == group
             })
         };
 
-        let mut group = (&found.subject, &found.writer_pod);
-        let mut index = find_group(group.0, group.1);
+        let mut group = (&found.subject, &found.writer_pod, &found.object);
+        let mut index = find_group(group);
         if index.is_none()
             && self
                 .sightings
@@ -267,8 +269,8 @@ impl Log {
                 .count()
                 >= MAX_GROUPS_PER_SIGNATURE
         {
-            group = (&LineSubject::Unknown, &None);
-            index = find_group(group.0, group.1);
+            group = (&LineSubject::Unknown, &None, &None);
+            index = find_group(group);
         }
 
         let line = MatchedLine {
@@ -286,6 +288,7 @@ impl Log {
             subject: group.0.clone(),
             is_from_collector,
             writer_pod: group.1.clone(),
+            object: group.2.clone(),
             job: found.job,
             peer: found.peer,
             status: None,
@@ -314,6 +317,15 @@ impl MatchedLines {
             self.sample_lines.push(line.clone());
         }
         self.latest_line = line;
+    }
+
+    /// Returns whether `other` is about the cluster of these lines, or `None` if that is unknown.
+    /// Lines that name no object are taken to be about the only cluster of their log.
+    pub(super) fn has_same_cluster(&self, other: &Self) -> Option<bool> {
+        match &self.object {
+            Some(object) => object.has_same_cluster(other.object.as_ref()?),
+            None => Some(true),
+        }
     }
 
     /// Returns whether the lines report an error, other than one of a service that backups do not

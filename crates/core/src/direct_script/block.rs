@@ -6,6 +6,7 @@ use super::{Kubectl, ScriptBlock, Suspender, patch_without_ownership, release};
 use crate::discovery::Root;
 use crate::failure::refused;
 use crate::model::cluster::Cluster;
+use crate::model::incident::Incident;
 use crate::model::object::child_pointer;
 use crate::model::observed::Meta;
 use crate::model::substitution::find_variable;
@@ -88,6 +89,7 @@ fn json_patch(plan: &ClusterPlan, current: &Cluster, deployed: &Cluster) -> anyh
     if let Some(operations) = steps.as_array_mut() {
         release::adjust_pitr(operations, plan, current);
         copy_unprintable_fields(operations, current);
+        operations.splice(..0, test_addresses(incident, deployed));
     }
     let text = steps.to_string();
 
@@ -105,6 +107,32 @@ fn json_patch(plan: &ClusterPlan, current: &Cluster, deployed: &Cluster) -> anyh
     }
 
     Ok(text)
+}
+
+/// Returns the operations that test the address of each affected storage. Another site can have a
+/// cluster with the same names, whose storage works.
+fn test_addresses(incident: &Incident, deployed: &Cluster) -> Vec<Value> {
+    let mut tests = Vec::new();
+    for name in &incident.affected.storages {
+        let Some(storage) = deployed.backup.storages.get(name) else {
+            continue;
+        };
+        let pointer = child_pointer("/spec/backup/storages", name);
+        for field in ["endpointUrl", "bucket"] {
+            // Only the site knows the value of a variable, and a secret must not be printed.
+            let value = &storage.value["s3"][field];
+            if value.as_str().is_some_and(is_literal) {
+                let path = format!("{pointer}/s3/{field}");
+                tests.push(json!({"op": "test", "path": path, "value": value}));
+            }
+        }
+    }
+    tests
+}
+
+/// Returns whether a setting has neither a variable, a placeholder, ciphertext nor credentials.
+fn is_literal(setting: &str) -> bool {
+    !setting.contains(['$', '<', '[', '@', '*'])
 }
 
 /// Removes the pod settings that the script cannot print from each new storage: those with a

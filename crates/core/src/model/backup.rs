@@ -140,6 +140,15 @@ impl Schedule {
         unknown_backup_type(&self.value)
     }
 
+    /// Returns the most volumes that the schedule's backups take at one time, including the one in
+    /// progress. Returns `None` if it deletes none.
+    pub(crate) fn max_volumes(&self) -> Option<u128> {
+        let (count, deletes_data) = self.retention();
+        count
+            .filter(|_| deletes_data)
+            .map(|count| u128::from(count) + 1)
+    }
+
     /// Returns the number of successful backups to keep (`None` for all), and whether pruning also
     /// deletes their data. `retention` takes precedence over the older `keep`.
     pub fn retention(&self) -> (Option<u64>, bool) {

@@ -48,10 +48,11 @@ pub struct Config {
     pub reviewers: Vec<String>,
     /// Lets leeward read the Secrets of storages, to check backups with their keys. It applies to
     /// `advance`, `backups`, `check`, `diagnose`, `key`, `plan`, `propose`, `status` and `verify`
-    /// when they use a cluster, but not to `preview`. The default is `false`. For one run,
+    /// when they use a cluster, but not to `preview`. Without the field, `check` exits with 4,
+    /// because it has read no backup. With `false`, `check` takes the stored backups on trust. For one run,
     /// `--read-secrets` turns it on and `LEEWARD_READ_SECRETS=false` turns it off.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub read_secrets: bool,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub read_secrets: Option<bool>,
     /// Lets `advance` replace a key that MinIO refuses: it creates a key, and opens a pull request
     /// with the encrypted Secrets. This also needs `readSecrets`, and credentials for that server in
     /// `LEEWARD_MINIO_ADMINS`. The default is `false`.
@@ -62,7 +63,7 @@ pub struct Config {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) failover_after_minutes: Option<u32>,
     /// The number of minutes after which `advance` fails for a cluster that is not protected, whatever is
-    /// under way. The default is 180. The wait for an approval counts only if this field is set.
+    /// under way. The default is 180.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) alarm_after_minutes: Option<u32>,
     /// The number of minutes that the original storage has to work before `advance` proposes a
@@ -123,6 +124,18 @@ pub enum ForgeName {
     Forgejo,
 }
 
+impl ForgeName {
+    /// Returns the value of `forge` and of `--forge`.
+    pub(crate) fn as_str(self) -> &'static str {
+        match self {
+            Self::GitHub => "github",
+            Self::GitLab => "gitlab",
+            Self::Gitea => "gitea",
+            Self::Forgejo => "forgejo",
+        }
+    }
+}
+
 /// The files that a kustomization may read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
@@ -134,6 +147,11 @@ pub enum LoadRestrictor {
 }
 
 impl Config {
+    /// Returns whether the file allows reading the Secrets of storages.
+    pub fn reads_secrets(&self) -> bool {
+        self.read_secrets == Some(true)
+    }
+
     /// Returns every `[ROOT:][NAMESPACE/]NAME` in the file.
     pub fn selectors(&self) -> impl Iterator<Item = &str> {
         let in_drill = self.drill.iter().flat_map(DrillSettings::selectors);

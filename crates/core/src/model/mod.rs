@@ -24,6 +24,7 @@ pub(crate) mod drill_copy;
 pub mod drill_settings;
 pub mod duration;
 pub mod everest;
+pub mod evidence;
 pub mod finding;
 pub(crate) mod flux;
 pub mod former_ids;

@@ -4,6 +4,7 @@
 //! a [`ProbeFinding`]. `diagnose --save` stores only the text, so the findings are recovered from
 //! it when it is loaded.
 
+use core::net::SocketAddr;
 use std::collections::BTreeMap;
 
 use jiff::Timestamp;
@@ -144,6 +145,8 @@ pub struct ProbeLog {
     /// Whether the host accepted or refused the connection, which shows that this machine has a route
     /// to it. It is not saved.
     pub has_reached_host: bool,
+    /// The address that accepted a direct connection. It is not saved.
+    pub address: Option<SocketAddr>,
     /// The Service and the context, if the requests went through a port forward. It is not saved.
     pub forward: Option<String>,
     /// How to bypass or correct the proxy, or to allow the forward. It is not saved.
@@ -228,7 +231,7 @@ impl ProbeLog {
     }
 
     /// Returns the URL of the proxy, without its user and password.
-    pub(crate) fn proxy(&self) -> Option<&str> {
+    pub fn proxy(&self) -> Option<&str> {
         self.detail(ProbeFinding::Proxy)
     }
 

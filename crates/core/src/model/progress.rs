@@ -4,6 +4,8 @@ use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::Serialize;
 
+use super::evidence::{Conclusion, describe_trust};
+use crate::model::duration::format_time;
 use crate::suggestion::Hint;
 
 /// Whether anybody has to act, ordered by urgency.
@@ -168,13 +170,22 @@ impl Progress {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum ProtectionState {
-    /// Every condition holds, as far as the settings let leeward check it.
+    /// Every condition holds, and leeward has read the newest backup in its bucket.
     Protected,
+    /// The operator reports success and no condition is known to fail, but the backup was not read.
+    Reported,
     /// A condition does not hold.
     Unprotected,
     /// A read has failed or was inconclusive, or the cluster is paused.
     #[default]
     Unknown,
+}
+
+impl ProtectionState {
+    /// Returns whether nobody has to worry about the cluster, as far as this run can see.
+    pub fn is_good(self) -> bool {
+        matches!(self, Self::Protected | Self::Reported)
+    }
 }
 
 /// The verdict on one cluster.
@@ -194,7 +205,34 @@ pub struct Protection {
 }
 
 impl Protection {
-    pub fn new(state: ProtectionState, message: impl Into<String>) -> Self {
+    pub fn unprotected(message: impl Into<String>) -> Self {
+        Self::new(ProtectionState::Unprotected, message)
+    }
+
+    pub fn unknown(message: impl Into<String>) -> Self {
+        Self::new(ProtectionState::Unknown, message)
+    }
+
+    /// Returns the verdict on a cluster without a known risk, whose newest backup ended at `backed_up_at`.
+    pub(crate) fn from_evidence(conclusion: Conclusion, backed_up_at: Option<Timestamp>) -> Self {
+        let time = backed_up_at.map_or_else(|| "an unknown time".to_owned(), format_time);
+        match conclusion {
+            Conclusion::Proven => Self::new(
+                ProtectionState::Protected,
+                format!("the newest backup is from {time}"),
+            ),
+            Conclusion::Trusted(trusted) => Self::new(
+                ProtectionState::Reported,
+                format!(
+                    "the newest Backup succeeded at {time}; {}",
+                    describe_trust(&trusted)
+                ),
+            ),
+            Conclusion::Unknown(reason) => Self::unknown(reason),
+        }
+    }
+
+    fn new(state: ProtectionState, message: impl Into<String>) -> Self {
         Self {
             state,
             message: message.into(),

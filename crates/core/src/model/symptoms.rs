@@ -11,7 +11,7 @@ use crate::model::observed::{BackupObject, BackupState, ClusterState};
 pub const MAX_ROLLOUT_TIME: SignedDuration = SignedDuration::from_hours(1);
 
 /// A Backup that has not begun to run after this long is stuck.
-const MAX_START_DELAY: SignedDuration = SignedDuration::from_mins(30);
+pub(crate) const MAX_START_DELAY: SignedDuration = SignedDuration::from_mins(30);
 /// A Backup that has not ended after this long is stuck.
 const MAX_RUN_TIME: SignedDuration = SignedDuration::from_hours(24);
 

@@ -14,10 +14,6 @@ use crate::suggestion::{Flag, Hint, placeholder};
 /// The region of most servers that are not Amazon's.
 pub const DEFAULT_REGION: &str = "us-east-1";
 
-/// A buffer is a temporary target with one volume per backup, so it keeps few of them
-/// (docs/internals/operator.md 3).
-pub(crate) const DEFAULT_BUFFER_RETENTION: u32 = 2;
-
 /// The limit for old Amazon S3 buckets. New ones have at most 63 characters.
 const MAX_BUCKET_LENGTH: usize = 255;
 /// Kubernetes' limit for a key in the `data` of a Secret.
@@ -73,9 +69,19 @@ pub struct FilesystemTarget {
     pub access_modes: Vec<String>,
     /// The limit for the total size of all volumes.
     pub quota: Option<Quantity>,
+    /// The number of backups that each schedule keeps, in place of its own retention.
+    pub retention: Option<u32>,
 }
 
 impl Target {
+    /// Returns the retention that the target imposes on the schedules that move to it.
+    pub(crate) fn retention(&self) -> Option<u32> {
+        match self {
+            Self::Filesystem(target) => target.retention,
+            _ => None,
+        }
+    }
+
     /// Returns the name that reports use.
     pub fn name(&self) -> &str {
         match self {

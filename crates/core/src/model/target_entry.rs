@@ -3,6 +3,8 @@
 //!
 //! Errors name the offending field, and never repeat a password from the endpoint URL.
 
+use std::num::NonZeroU32;
+
 use jiff::civil::Date;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -32,7 +34,7 @@ const S3_FIELDS: [&str; 8] = [
     "ca",
     "verifyTLS",
 ];
-const FILESYSTEM_FIELDS: [&str; 4] = ["storageClass", "size", "accessModes", "quota"];
+const FILESYSTEM_FIELDS: [&str; 5] = ["storageClass", "size", "accessModes", "quota", "retention"];
 
 /// A location that backups can be moved to. The bucket and the Secret of an S3 target must exist
 /// before the change that moves the backups is merged.
@@ -74,6 +76,9 @@ pub struct TargetEntry {
     pub access_modes: Option<Vec<String>>,
     /// Filesystem: the limit for the total size of all volumes.
     pub quota: Option<String>,
+    /// Filesystem: the number of backups that each schedule keeps on the volumes. By default, it keeps
+    /// as many as before. `--retention` overrides it.
+    pub retention: Option<NonZeroU32>,
 }
 
 /// The type of a target.
@@ -243,6 +248,7 @@ impl TargetEntry {
             quota: quota
                 .map(|text| parse_volume_size("quota", text, syntax))
                 .transpose()?,
+            retention: self.retention.map(Into::into),
         })
     }
 }

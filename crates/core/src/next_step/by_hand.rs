@@ -4,9 +4,10 @@
 //! Without one, the steps are the single commands, which are also the `next` of JSON reports.
 
 use crate::diagnose::Remedy;
-use crate::model::finding::{Finding, Level, ids};
+use crate::model::finding::Finding;
 use crate::model::incident::{Action, Stage};
 use crate::model::progress::{AdvanceState, Progress};
+use crate::plan::is_obstacle;
 use crate::suggestion::{Arguments, Flag, Subcommand, SuggestedCommand, placeholder};
 
 /// One step for the user.
@@ -17,6 +18,8 @@ pub enum UserStep {
     RunLater(SuggestedCommand),
     /// Remove the cause of the warning with this id, because backups would fail after the merge.
     Resolve(&'static str),
+    /// Like [`Self::Resolve`], for a warning of an earlier run. Its cause may be gone.
+    Recheck(&'static str),
     /// Merge the pull request at this URL.
     Merge(String),
     /// Merge this branch, for which no pull request is known.
@@ -74,11 +77,7 @@ impl OpenStage<'_> {
 
 /// Returns the step that has to precede the merge of a plan with these findings.
 pub fn step_before_merge<'a>(findings: impl IntoIterator<Item = &'a Finding>) -> Option<UserStep> {
-    let is_obstacle = |finding: &&Finding| {
-        finding.level == Level::Warn
-            && [ids::TARGET_UNUSABLE, ids::SECRET_MISSING].contains(&finding.id)
-    };
-    let obstacle = findings.into_iter().find(is_obstacle)?;
+    let obstacle = findings.into_iter().find(|finding| is_obstacle(finding))?;
     Some(UserStep::Resolve(obstacle.id))
 }
 

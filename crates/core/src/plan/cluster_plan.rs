@@ -3,6 +3,7 @@
 use serde::Serialize;
 
 use super::changes::BackupChange;
+use super::live_controller::LiveController;
 use super::request::PlanSubject;
 use crate::lifecycle::IncidentState;
 use crate::model::backup::BackupSpec;
@@ -37,6 +38,8 @@ pub struct ClusterPlan {
     #[serde(rename = "desired")]
     pub desired_spec: BackupSpec,
     pub findings: Vec<Finding>,
+    #[serde(skip)]
+    pub(crate) live_controller: LiveController,
 }
 
 impl ClusterPlan {
@@ -52,6 +55,7 @@ impl ClusterPlan {
             changes: Vec::new(),
             changes_on_merge: Vec::new(),
             findings: vec![refusal],
+            live_controller: LiveController::default(),
         }
     }
 

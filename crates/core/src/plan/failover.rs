@@ -250,7 +250,9 @@ fn move_schedule(
                 retention::set_retention(
                     entry,
                     request.action,
-                    request.retention,
+                    request
+                        .retention
+                        .or_else(|| subject.target.as_ref()?.retention()),
                     subject.rules,
                     is_version_assumed,
                 );

@@ -30,22 +30,24 @@ impl ClusterPlan {
             return;
         };
 
-        // The incident waits for the hold that ends last.
+        // The incident waits for the hold that ends last. One that never ends needs a person.
+        let is_awaited = |hold: &Hold| hold.is_expected() && hold.expiry() != Some(Expiry::Never);
         let last = deletions
             .held()
             .filter(|(backup, _)| storages.contains(&backup.storage))
             .max_by_key(|(_, hold)| {
                 let is_restore = matches!(hold, Hold::Restore(_));
-                (hold.is_expected(), is_restore, hold.expiry())
+                (is_awaited(hold), is_restore, hold.expiry())
             });
         let explanation = match last {
             None => "All of that can be deleted now: the command below prints a script for it"
                 .to_owned(),
-            Some((backup, hold)) if hold.is_expected() => {
+            Some((backup, hold)) if is_awaited(hold) => {
                 refusal.id = ids::RESTORE_POINTS_KEPT;
                 refusal.message = format!("it is too early for the cleanup: {}", refusal.message);
                 describe_wait(backup, hold)
             }
+            Some((backup, hold)) if hold.is_expected() => describe_wait(backup, hold),
             Some((backup, hold)) => describe_obstacle(backup, hold, deletions),
         };
         refusal.message = format!("{}. {explanation}", refusal.message);

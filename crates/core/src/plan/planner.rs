@@ -4,6 +4,7 @@ use super::changes::BackupChange;
 use super::cluster_plan::ClusterPlan;
 use super::desired::DesiredState;
 use super::guard::PlanFinding;
+use super::live_controller::LiveController;
 use super::request::{PlanSubject, StageRequest};
 use super::stage_checks::check_cluster;
 use super::{Plan, changes, failback_rehearsal, guard, stage};
@@ -100,6 +101,7 @@ fn plan_cluster(request: &StageRequest, subject: PlanSubject) -> ClusterPlan {
         .clone();
 
     ClusterPlan {
+        live_controller: LiveController::default(),
         cluster: subject.without_overlay,
         rules: subject.rules,
         incident: Some(desired.incident),

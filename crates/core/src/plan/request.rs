@@ -80,6 +80,8 @@ pub struct PlanSubject {
     pub has_name_clash: bool,
     /// Whether the user declared that the new binlog location is empty.
     pub is_binlog_location_empty: bool,
+    /// The names of the new storages for binlogs whose folder was found to have objects.
+    pub used_binlog_storages: BTreeSet<String>,
     /// This incident, if a stage of it is already merged.
     pub incident_in_base: Option<Incident>,
     /// Other incidents of this cluster in the base.

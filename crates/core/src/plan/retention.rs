@@ -11,7 +11,6 @@ use super::request::PlanSubject;
 use crate::model::backup::Schedule;
 use crate::model::finding::{Finding, ids};
 use crate::model::incident::{Action, Incident, MovedSchedule};
-use crate::model::target::DEFAULT_BUFFER_RETENTION;
 use crate::model::version::VersionRules;
 
 /// Gives a schedule back the retention that it had before a buffer shortened it.
@@ -59,10 +58,6 @@ pub(super) fn set_retention(
     rules: VersionRules,
     is_version_assumed: bool,
 ) {
-    let requested = match requested {
-        None if action == Action::Buffer => Some(DEFAULT_BUFFER_RETENTION),
-        other => other,
-    };
     let is_known = !is_version_assumed || schedule.contains_key("retention");
     if is_known && rules.crd_has_field("retention") {
         write_retention_block(schedule, action, requested);
@@ -101,9 +96,9 @@ fn write_retention_block(
         return;
     };
 
-    // A buffer must delete from storage. From 1.19 on, its volumes have no owner reference, so
-    // nothing else removes them (docs/internals/operator.md 3).
-    let deletes_from_storage = if action == Action::Buffer {
+    // `--retention` limits the space of a buffer, which needs the deletion from storage. From 1.19 on,
+    // nothing else removes the volumes (docs/internals/operator.md 3).
+    let deletes_from_storage = if action == Action::Buffer && requested.is_some() {
         Value::Bool(true)
     } else {
         original_field("deleteFromStorage").unwrap_or(Value::Bool(true))
@@ -190,18 +185,17 @@ mod tests {
     }
 
     #[test]
-    fn a_buffer_keeps_two_backups_and_deletes_older_volumes() {
-        let two = json!({"retention": {"type": "count", "count": 2, "deleteFromStorage": true}});
+    fn a_buffer_keeps_the_declared_retention_unless_the_user_lowers_it() {
+        let declared =
+            json!({"retention": {"type": "count", "count": 48, "deleteFromStorage": false}});
         assert_eq!(
-            with_retention(&json!({"keep": 30}), Action::Buffer, None, "1.19"),
-            two
+            with_retention(&declared, Action::Buffer, None, "1.19"),
+            declared
         );
 
-        let leaking =
-            json!({"retention": {"type": "count", "count": 9, "deleteFromStorage": false}});
         assert_eq!(
-            with_retention(&leaking, Action::Buffer, Some(2), "1.19"),
-            two
+            with_retention(&declared, Action::Buffer, Some(2), "1.19"),
+            json!({"retention": {"type": "count", "count": 2, "deleteFromStorage": true}})
         );
     }
 
@@ -212,7 +206,7 @@ mod tests {
             json!({"keep": 7})
         );
         assert_eq!(
-            with_retention(&json!({"keep": 7}), Action::Buffer, None, "1.17"),
+            with_retention(&json!({"keep": 7}), Action::Buffer, Some(2), "1.17"),
             json!({"keep": 2})
         );
     }

@@ -357,7 +357,7 @@ impl ClusterPlan {
         })
     }
 
-    fn has_finding(&self, id: &str) -> bool {
+    pub(super) fn has_finding(&self, id: &str) -> bool {
         self.findings.iter().any(|finding| finding.id == id)
     }
 

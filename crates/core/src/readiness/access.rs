@@ -7,7 +7,6 @@ use crate::diagnose::{
 use crate::model::backup::Storage;
 use crate::model::probe::{ProbeFinding, ProbeLog};
 use crate::model::service;
-use crate::suggestion::{Flag, Hint};
 
 /// Checks that a storage accepts its key. Messages call the storage `name`.
 ///
@@ -97,11 +96,8 @@ pub fn check_write(name: &str, log: &ProbeLog) -> Option<CheckResult> {
         return Some(check.ready(parts.join("; ")));
     }
 
-    log.contains(ProbeFinding::ReadsWork).then(|| {
-        check
-            .not_checked("only a test object finds a full target or a read-only key")
-            .hint(Hint::switch(Flag::WRITE_PROBE))
-    })
+    log.contains(ProbeFinding::ReadsWork)
+        .then(|| check.not_checked("a dry run writes no test object"))
 }
 
 /// Returns the advice of the diagnosis, unless that advice is to leave the storage.

@@ -33,8 +33,8 @@ impl ExpirationFacts<'_> {
     /// Returns a result for each rule that limits the newest restore, and the other findings.
     pub fn judge(&self) -> (Vec<CheckResult>, Vec<Finding>) {
         let backups = self.list_backups();
-        let mut results = Vec::new();
-        let mut findings = Vec::from_iter(self.note_unread());
+        let mut results = Vec::from_iter(self.report_unread());
+        let mut findings = Vec::new();
 
         if let Some(&newest) = backups.last() {
             let name = &newest.object.meta.name;
@@ -82,18 +82,20 @@ impl ExpirationFacts<'_> {
             .of_binlogs(self.spec.active_pitr_storage()?)
     }
 
-    fn note_unread(&self) -> Option<Finding> {
+    fn report_unread(&self) -> Option<CheckResult> {
         // Skip `NotRequested`. In a run without keys, the checks of the backup already say that
-        // nothing was read.
+        // nothing was read. A failed read comes before a rule that leeward cannot evaluate.
         let error = self
             .expirations
             .errors()
-            .find(|error| error.reason != ErrorReason::NotRequested)?;
+            .filter(|error| error.reason != ErrorReason::NotRequested)
+            .min_by_key(|error| !error.reason.is_failure())?;
         let message = format!(
-            "not checked: the lifecycle rules of a bucket, because {}",
+            "a lifecycle rule may delete backups or binlogs: {}",
             error.message
         );
-        Some(Finding::note(ids::BUCKET_LIFECYCLE, message).optional_hint(error.hint.as_ref()))
+        let result = CheckKind::Backup.lacking(error.reason, message);
+        Some(result.optional_hint(error.hint))
     }
 
     /// Fails if data that was written with the `newest` backup expires before the next one is due.
@@ -285,12 +287,12 @@ mod tests {
     }
 
     #[test]
-    fn unread_rules_get_a_note_and_no_result() {
+    fn unread_rules_leave_the_backup_unchecked() {
         let denied = || Err(RequestError::new(ErrorReason::Forbidden, "denied"));
 
         assert_eq!(
             judge(WEEKLY, denied(), denied()),
-            (vec![], vec![Level::Note])
+            (vec![(CheckKind::Backup, Readiness::NotChecked)], vec![])
         );
     }
 

@@ -7,7 +7,7 @@ use crate::model::config::Config;
 use crate::model::finding::{Finding, Level, ids};
 use crate::model::incident::Stage;
 use crate::model::location_template::without_variable_folders;
-use crate::plan::ClusterPlan;
+use crate::plan::{ClusterPlan, LiveController};
 use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand};
 
 /// With these warnings a plan can be merged, but its backups would fail.
@@ -24,6 +24,9 @@ const ACTIONABLE_WARNINGS: [&str; 8] = [
     ids::PITR_WITHOUT_SECRET,
     ids::SECRET_ELSEWHERE,
 ];
+
+const SECOND_SERVER_HINT: &str =
+    "add a bucket on a second server, or volumes, to `targets` in leeward.yaml";
 
 /// The recovery of one cluster from the failure of one server, to one target.
 pub struct OutageRehearsal {
@@ -46,6 +49,7 @@ pub struct ProvenRecovery {
     /// The storages that would receive backups and binlogs.
     pub storages: Vec<Storage>,
     secret_count: usize,
+    live_controller: LiveController,
     findings: Vec<Finding>,
 }
 
@@ -66,6 +70,7 @@ impl From<ClusterPlan> for ProvenRecovery {
                 .map(without_variable_folders)
                 .collect(),
             secret_count,
+            live_controller: plan.live_controller,
             findings: plan.findings,
         }
     }
@@ -89,6 +94,7 @@ impl ProvenRecovery {
         Self {
             storages,
             secret_count: 0,
+            live_controller: LiveController::default(),
             findings: Vec::new(),
         }
     }
@@ -96,6 +102,10 @@ impl ProvenRecovery {
     pub fn warnings(&self) -> impl Iterator<Item = &Finding> {
         self.with_ids(&ACTIONABLE_WARNINGS)
             .filter(|finding| finding.level == Level::Warn)
+            // `check_controller` reports that one as a problem.
+            .filter(|finding| {
+                !matches!(&self.live_controller, LiveController::Stopped(stop) if stop == *finding)
+            })
     }
 
     /// Reports the Secrets that the plan has looked for on its site. Returns `None` if one of them
@@ -178,6 +188,17 @@ impl OutageRehearsal {
         }
     }
 
+    /// Reports a target that has turned out to be the failing server under another name.
+    pub fn report_same_server(&self) -> CheckResult {
+        let message = format!(
+            "`{}` is on the same server as `{}`, under another name",
+            self.target, self.storage
+        );
+        CheckKind::Target
+            .not_ready(ids::TARGET_MISSING, message)
+            .hint(SECOND_SERVER_HINT)
+    }
+
     fn check_location(&self, spec: &BackupSpec, proven: &ProvenRecovery) -> CheckResult {
         let check = CheckKind::Target;
         let Self {
@@ -205,6 +226,17 @@ impl OutageRehearsal {
             return missing_target(source);
         }
         check.ready(format!("`{target}` is on another server than `{storage}`"))
+    }
+}
+
+/// Reports a Flux or Argo CD object that would not apply the merged failover, or that was not read.
+pub fn check_controller(outages: &[OutageRehearsal]) -> Option<CheckResult> {
+    let check = CheckKind::Source;
+    let recovery = outages.iter().flat_map(|outage| &outage.outcome).next()?;
+    match &recovery.live_controller {
+        LiveController::NoObstacle => None,
+        LiveController::Stopped(finding) => Some(check.failed_by(finding)),
+        LiveController::Unread(message) => Some(check.cannot_tell(message)),
     }
 }
 
@@ -280,7 +312,7 @@ fn missing_target(storage: &Storage) -> CheckResult {
     );
     CheckKind::Target
         .not_ready(ids::TARGET_MISSING, message)
-        .hint("add a bucket on a second server, or volumes, to `targets` in leeward.yaml")
+        .hint(SECOND_SERVER_HINT)
 }
 
 /// Rewrites a hint of the planner for the output of `check`. Those hints are written for `plan` and
@@ -289,7 +321,7 @@ fn adapt_hint(id: &str, hint: Option<&Hint>, plan_command: &SuggestedCommand) ->
     let plan = plan_command.clone();
     match hint {
         _ if id == ids::BUFFER_CAPACITY => {
-            "raise `quota` of the target, or lower its `size`".into()
+            "raise `quota` of the target, or lower its `retention` or its `size`".into()
         }
         Some(Hint::Flags(flags)) if flags.has_flag(Flag::CREATE_KUSTOMIZATION) => {
             "commit a kustomization, or pass `--create-kustomization` here and in an outage".into()

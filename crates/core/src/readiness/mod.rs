@@ -7,6 +7,7 @@
 
 mod access;
 mod drill;
+mod evidence;
 mod expiration;
 mod expiring_keys;
 mod expiry;
@@ -28,17 +29,20 @@ mod warnings;
 
 pub use access::{check_access, check_write};
 pub use drill::{DrillAssessment, DrillStanding, SiteDrills};
+pub use evidence::WaivedReads;
+pub(crate) use evidence::require_evidence;
 pub use expiration::ExpirationFacts;
 pub use expiring_keys::warn_expiring_keys;
 pub use expiry::{
     KeyExpiry, check_certificate, check_forge_token, check_key_expiry, check_site_token,
 };
 pub use failover::{
-    OutageRehearsal, ProvenRecovery, RehearsalError, check_missing_target, check_target_choice,
+    OutageRehearsal, ProvenRecovery, RehearsalError, check_controller, check_missing_target,
+    check_target_choice,
 };
 pub use health::Health;
 pub use new_key::{KeyRehearsal, has_key_settings};
-pub use restore::{RestoreFacts, check_interrupted_restore, check_paused_binlogs, check_uploads};
+pub use restore::{RestoreFacts, check_past_restores, check_paused_binlogs, check_uploads};
 pub use restore_rehearsal::{RestoreRehearsal, judge_spelling};
 pub(crate) use result::Question;
 pub use result::{CheckKind, CheckResult, Readiness};

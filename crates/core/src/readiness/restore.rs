@@ -5,6 +5,7 @@ use jiff::Timestamp;
 use super::{CheckKind, CheckResult};
 use crate::integrity::{Completeness, Continuity, Restorability};
 use crate::model::backup::BackupSpec;
+use crate::model::evidence::Trust;
 use crate::model::finding::ids;
 use crate::model::incident::Incident;
 use crate::model::observed::{BackupObject, ClusterState, RestoreObject};
@@ -43,7 +44,9 @@ impl RestoreFacts<'_> {
                     .not_ready(ids::BACKUP_DAMAGED, message)
                     .hint(&self.take_backup)
             }
-            Completeness::Uploading => check.not_checked(format!("`{name}` is still uploading")),
+            Completeness::Uploading => {
+                check.trusted(Trust::Uploading, format!("`{name}` is still uploading"))
+            }
             Completeness::NotChecked(obstacle) => check.prevented_by(obstacle),
         }
     }
@@ -80,7 +83,7 @@ impl RestoreFacts<'_> {
             return problem;
         }
         if binlogs.continuity == Continuity::Pending {
-            return check.not_checked(binlogs.describe());
+            return check.trusted(Trust::Uploading, binlogs.describe());
         }
         if self.is_in_error {
             return check
@@ -90,16 +93,31 @@ impl RestoreFacts<'_> {
     }
 }
 
-/// Returns a problem if a Restore has failed halfway, and no backup has followed it.
-pub fn check_interrupted_restore(
+/// Returns a problem if a Restore has failed halfway and no person has dealt with that, or if no backup
+/// has followed a successful one.
+pub fn check_past_restores(
     restores: &[RestoreObject],
     cluster: &ClusterState,
     backups: &[BackupObject],
 ) -> Option<CheckResult> {
-    let restore = RestoreObject::find_interrupted(restores, cluster, backups)?;
-    let result =
-        CheckKind::Backup.not_ready(ids::RESTORE_INCOMPLETE, restore.describe_interruption());
-    Some(result.hint(RestoreObject::INTERRUPTION_HINT))
+    let check = CheckKind::Backup;
+    if let Some(restore) = RestoreObject::find_interrupted(restores, cluster, backups) {
+        let result = check.not_ready(ids::RESTORE_INCOMPLETE, restore.describe_interruption());
+        return Some(result.hint(RestoreObject::INTERRUPTION_HINT));
+    }
+
+    let successes = backups.iter().filter(|backup| backup.is_restorable());
+    let backed_up_at = successes.filter_map(BackupObject::ended_at).max();
+    let finished = restores
+        .iter()
+        .filter(|restore| restore.cluster == cluster.meta.name && restore.is_finished());
+    let restore = RestoreObject::find_without_backup(finished, cluster, backed_up_at)?;
+    let message = format!(
+        "no backup has succeeded since Restore `{}`, so nothing protects the newer writes",
+        restore.meta.name
+    );
+    let result = check.not_ready("backup-missing", message);
+    Some(result.hint("take a full backup, as the next run of `advance` does"))
 }
 
 /// Returns a problem if the collector has stopped, or has not reached the newest `backup` in time.

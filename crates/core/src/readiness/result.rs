@@ -5,7 +5,9 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::integrity::Unchecked;
+use crate::model::evidence::Trust;
 use crate::model::finding::Finding;
+use crate::model::live::ErrorReason;
 use crate::suggestion::Hint;
 
 /// The state of a check, a cluster or a whole run, from best to worst.
@@ -16,9 +18,9 @@ use crate::suggestion::Hint;
 pub enum Readiness {
     /// The check passed.
     Ready,
-    /// The check was not requested, or leeward has none for this setup.
+    /// The check has not run. For a cluster or a run, all that was left out is taken on trust.
     NotChecked,
-    /// A read has failed, or its result is inconclusive.
+    /// A read has failed or was skipped, or its result is inconclusive.
     CannotTell,
     /// The check found a problem.
     NotReady,
@@ -134,10 +136,10 @@ impl CheckKind {
         }
     }
 
-    /// Returns whether a cluster can be ready without this check. A write needs the user's consent,
+    /// Returns whether a cluster can be ready without this check. A test key needs the user's consent,
     /// most servers do not report when a key expires, forges hide the rights of some tokens, and
-    /// the tag of an image need not show a version.
-    fn is_optional(self) -> bool {
+    /// the tag of an image need not show a version. A target that stores no test object fails `Access`.
+    pub(super) fn is_optional(self) -> bool {
         matches!(
             self,
             Self::Write | Self::KeyExpiry | Self::Forge | Self::Versions
@@ -150,6 +152,23 @@ impl CheckKind {
 
     pub fn not_checked(self, message: impl Into<String>) -> CheckResult {
         self.result(Readiness::NotChecked, message)
+    }
+
+    /// Returns the result of a check that was left out for a reason that need not raise an alarm.
+    pub fn trusted(self, trust: Trust, message: impl Into<String>) -> CheckResult {
+        CheckResult {
+            trust: Some(trust),
+            ..self.not_checked(message)
+        }
+    }
+
+    /// Returns the result of a check that lacks a read, and has found no problem without it.
+    pub(super) fn lacking(self, reason: ErrorReason, message: impl Into<String>) -> CheckResult {
+        match reason {
+            ErrorReason::NotRequested => self.trusted(Trust::NoKeys, message),
+            ErrorReason::NotModelled => self.trusted(Trust::Unsupported, message),
+            _ => self.not_checked(message),
+        }
     }
 
     pub fn cannot_tell(self, message: impl Into<String>) -> CheckResult {
@@ -174,7 +193,7 @@ impl CheckKind {
         let result = if obstacle.reason.is_failure() {
             self.cannot_tell(&obstacle.message)
         } else {
-            self.not_checked(&obstacle.message)
+            self.lacking(obstacle.reason, &obstacle.message)
         };
         result.optional_hint(obstacle.hint.as_ref())
     }
@@ -189,6 +208,7 @@ impl CheckKind {
             target: None,
             expires_at: None,
             proxy: None,
+            trust: None,
         }
     }
 }
@@ -217,6 +237,9 @@ pub struct CheckResult {
     /// The proxy that the probe went through; absent if it used none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub proxy: Option<String>,
+    /// Why a check that has not run need not fail the run.
+    #[serde(skip)]
+    pub trust: Option<Trust>,
 }
 
 impl CheckResult {

@@ -7,6 +7,7 @@ use crate::diagnose::clock::BACKUP_CREATION_GRACE;
 use crate::model::backup::{BackupSpec, Schedule};
 use crate::model::cron::{Cron, Timetable};
 use crate::model::duration::format_time;
+use crate::model::evidence::Trust;
 use crate::model::finding::{Finding, ids};
 use crate::model::observed::BackupObject;
 use crate::model::symptoms::BackupClock;
@@ -74,7 +75,7 @@ pub fn check_backup_age(
         return CHECK.not_checked("there is no backup to compare with");
     }
     if is_paused {
-        return CHECK.not_checked("the cluster is paused, so no backup is due");
+        return CHECK.trusted(Trust::Paused, "the cluster is paused, so no backup is due");
     }
 
     let Some(run) = ScheduleHistory::new(spec, backups, now).find_most_urgent_run() else {
@@ -162,6 +163,38 @@ impl<'a> ScheduleHistory<'a> {
     pub(crate) fn find_missed_run(&self) -> Option<NextRun<'a>> {
         self.find_most_urgent_run()
             .filter(|run| run.state == RunState::Missed)
+    }
+
+    /// Returns whether the run after `missed` is overdue as well. That is `false` if the schedule may
+    /// have been added or edited since its last Backup, because it was not due before that.
+    pub(crate) fn has_missed_next_run_too(&self, missed: &NextRun<'_>) -> bool {
+        let schedule = missed.schedule;
+        let Some(timetable) = Timetable::infer(schedule, self.spec, self.backups) else {
+            return false;
+        };
+        let run_after = |time| timetable.cron.runs_after(time).next();
+        let is_due_between = |start, created_at: Timestamp| {
+            run_after(start).is_some_and(|due| {
+                due <= created_at && created_at.duration_since(due) <= BACKUP_CREATION_GRACE
+            })
+        };
+
+        let mut times: Vec<Timestamp> = self
+            .backups
+            .iter()
+            .filter(|backup| backup.schedule.as_ref() == Some(&schedule.name))
+            .filter_map(|backup| backup.meta.created_at)
+            .collect();
+        times.sort_unstable();
+        let is_unchanged = match times[..] {
+            [] => false,
+            [only] => is_due_between(only - BACKUP_CREATION_GRACE, only),
+            [.., previous, newest] => is_due_between(previous, newest),
+        };
+
+        is_unchanged
+            && run_after(missed.due)
+                .is_some_and(|due| timetable.is_overdue(due, BACKUP_CREATION_GRACE, self.now))
     }
 
     fn find_most_urgent_run(&self) -> Option<NextRun<'a>> {
@@ -267,6 +300,37 @@ mod tests {
             let result = check_backup_age(&spec, &backups, false, now);
 
             assert_eq!(result.state, expected, "{result:?}");
+        }
+    }
+
+    #[test]
+    fn only_an_unchanged_schedule_can_have_missed_two_runs() {
+        let scheduled = |created| BackupObject {
+            schedule: Some("s".to_owned()),
+            ..backup(created, "Succeeded")
+        };
+        let nightly = [scheduled("19T03:00"), scheduled("20T03:00")];
+        let by_hand = [backup("20T03:00", "Succeeded")];
+
+        for (cron, backups, now, expected) in [
+            ("0 3 * * *", &nightly[..], "21T09:00", false),
+            ("0 3 * * *", &nightly[..], "22T09:00", true),
+            ("0 3 * * *", &nightly[1..], "22T09:00", true),
+            ("0 * * * *", &nightly[..], "20T09:00", false),
+            ("0 3 * * *", &by_hand[..], "24T09:00", false),
+        ] {
+            let schedule = json!({"name": "s", "schedule": cron, "storageName": "old"});
+            let spec = BackupSpec::from_value(&json!({"schedule": [schedule]})).unwrap();
+            let now = format!("2026-11-{now}:00Z").parse().unwrap();
+            let history = ScheduleHistory::new(&spec, backups, now);
+
+            let missed = history.find_missed_run().unwrap();
+
+            assert_eq!(
+                history.has_missed_next_run_too(&missed),
+                expected,
+                "{cron} at {now}"
+            );
         }
     }
 

@@ -4,6 +4,7 @@ use serde_json::Value;
 
 use super::{CheckKind, CheckResult};
 use crate::model::backup::Storage;
+use crate::model::evidence::Trust;
 
 const DEFAULT_ANNOTATIONS: [&str; 2] = [
     "storageclass.kubernetes.io/is-default-class",
@@ -16,7 +17,12 @@ pub fn check_storage_class(storage: &Storage, classes: &[Value]) -> CheckResult 
     let claim = &storage.value["volume"]["persistentVolumeClaim"];
     let name = claim["storageClassName"].as_str();
     let subject = match name {
-        Some("") => return check.not_checked("the claims need volumes that were created by hand"),
+        Some("") => {
+            return check.trusted(
+                Trust::Unsupported,
+                "the claims need volumes that were created by hand",
+            );
+        }
         Some(name) => format!("StorageClass `{name}`"),
         None => "a default StorageClass".to_owned(),
     };

@@ -30,7 +30,12 @@ pub fn judge_target(
             } else {
                 ""
             };
-            let message = format!("`{target}` accepts {key} for reading{caveat}");
+            let access = if log.contains(ProbeFinding::WritesWork) {
+                "writing"
+            } else {
+                "reading"
+            };
+            let message = format!("`{target}` accepts {key} for {access}{caveat}");
             return Finding::note(ids::TARGET_CHECKED, message);
         }
         (Health::Fails(_), Some(access)) => {

@@ -15,7 +15,7 @@ use jiff::Timestamp;
 use serde::Serialize;
 use sha2::{Digest as _, Sha256};
 
-use super::template;
+use super::{rclone_environment, template};
 use crate::model::location::{Endpoint, canonical_endpoint_in_region};
 use crate::model::port_forward::ServicePort;
 use crate::model::target::SecretKeyRef;
@@ -86,7 +86,9 @@ pub struct BackupCopy {
     pub name: String,
     /// Whether the operator has already reported a gap in the binlogs after this backup.
     pub has_gap: bool,
-    /// The damage that leeward found at the source. Empty if it found none or did not check.
+    /// Whether leeward found the backup complete at the source.
+    pub is_verified: bool,
+    /// The damage that leeward found at the source. Empty if it found none or could not check.
     pub damage: String,
     /// The binlogs that leeward found to continue this backup.
     pub pitr: Option<ContinuingBinlogs>,
@@ -183,6 +185,8 @@ struct ScriptInput<'a> {
     endpoint_advice: String,
     /// Says how to use earlier copies if the site is lost.
     without_site: String,
+    /// The shell pattern for the variables of rclone that cannot change what is copied.
+    accepted_variables: String,
 }
 
 impl<'a> ForwardedRemote<'a> {
@@ -290,6 +294,7 @@ pub fn render_copy_script(copies: &CopyScript, site: &ScriptSite) -> anyhow::Res
         endpoint_advice: format!(
             "If this machine reaches the storage of this site at another address, print a new script:\n  {with_endpoint}"
         ),
+        accepted_variables: rclone_environment::accepted_pattern(),
         without_site: format!(
             "Earlier copies do not need the site. Their restore manifests are in {}, and beside each copy as NAME{STORED_MANIFEST_SUFFIX}.",
             copies.restore_folder

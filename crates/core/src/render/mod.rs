@@ -14,6 +14,7 @@ pub mod overlay;
 pub mod patch;
 pub mod proof;
 pub mod rbac;
+mod rclone_environment;
 pub mod rebase;
 pub mod restore;
 pub mod restore_steps;

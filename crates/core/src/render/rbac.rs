@@ -7,10 +7,12 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::template::render;
+use crate::failure::refused;
 use crate::model::object::Object;
 use crate::model::yaml;
 use crate::setup::{
-    Account, CiSystem, DeployedKinds, DrillSite, GitHubEnvironment, MIN_TOKEN_DAYS, NamespaceAccess,
+    Account, CiSystem, DeployedKinds, DrillSite, GitHubEnvironment, MIN_TOKEN_DAYS,
+    NamespaceAccess, SHARED_SECRETS,
 };
 use crate::suggestion::{Flag, Subcommand, SuggestedCommand};
 
@@ -53,6 +55,8 @@ pub struct ScriptOptions {
     /// Whether the manifests cover every cluster. If not, the script does not delete the roles of
     /// `advance` in other namespaces, because a cluster that was left out may need them.
     pub covers_all_clusters: bool,
+    /// Whether the secrets of `advance` may be stored where every branch can read them.
+    pub accepts_shared_secrets: bool,
     pub environment: Option<GitHubEnvironment>,
     /// `None` if the script deploys no `CronJob`.
     pub pods: Option<PodAccess>,
@@ -109,6 +113,9 @@ pub fn render_drill_manifests(
 }
 
 /// `sites` has the context of each site, with its manifests.
+///
+/// # Errors
+/// Refuses to give the account of `advance` to a pipeline whose secrets every branch can read.
 pub fn render_script(
     store: &SecretStore,
     accounts: &[Account],
@@ -123,6 +130,16 @@ pub fn render_script(
         })
         .collect::<anyhow::Result<Vec<Value>>>()?;
     let has_advance = accounts.contains(&Account::Advance);
+    let shared_secrets_hint = format!(
+        "run `advance` in the sites with `leeward init --cronjob --forge {}`; if you trust everyone who can push, add `{} {SHARED_SECRETS}`",
+        store.system.forge().as_str(),
+        Flag::ACCEPT_RISK
+    );
+    if has_advance && store.system.shares_secrets() && !options.accepts_shared_secrets {
+        let message = "this forge gives every branch the secrets of a pipeline, and those of `advance` can start and delete backups";
+        return Err(refused(message).hint(shared_secrets_hint).into());
+    }
+
     let requires_token = store.system.requires_token(accounts);
     let accounts =
         (accounts.iter()).map(|account| json!({"name": account, "secret": account.secret_name()}));
@@ -145,6 +162,7 @@ pub fn render_script(
         "token_days": options.token_days.map_or_default(|days| days.to_string()),
         "min_token_days": MIN_TOKEN_DAYS,
         "environment": options.environment,
+        "shared_secrets_hint": (!options.accepts_shared_secrets).then_some(shared_secrets_hint),
         "is_pipeline": true,
         "pods": options.pods,
         "drills": options.drills,

@@ -28,6 +28,7 @@ macro_rules! embed {
 
 /// Every template by name; a test compares this table with the folder.
 const TEMPLATES: &[(&str, &str)] = embed![
+    "admission-policy.sh.j2",
     "backup-patch.yaml.j2",
     "config.yaml.j2",
     "copy.sh.j2",

@@ -32,6 +32,7 @@ use inline::{code, prose};
 pub use new_plan::new_plan_comment;
 
 use super::{BuildProof, PlanReport, PreviewReport};
+use crate::plan::is_obstacle;
 use crate::preview::ObjectAction;
 use crate::redact;
 
@@ -53,8 +54,14 @@ impl PullRequestBody<'_> {
         let diffs = diff::Diffs::new(&clusters);
 
         let mut document = Document::new(max_bytes);
-        document.push(&reason::explain(report));
-        document.push(&findings.alert());
+        let mut opening = [reason::explain(report), findings.alert()];
+        let mut all_findings = report.clusters.iter().flat_map(|cluster| &cluster.findings);
+        if all_findings.any(is_obstacle) {
+            opening.reverse();
+        }
+        for part in &opening {
+            document.push(part);
+        }
         document.push(&findings.assumptions());
         document.push(&destinations::summary_table(&clusters));
         document.push(&diffs.first_screen());

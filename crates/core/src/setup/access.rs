@@ -88,7 +88,7 @@ pub fn namespace_access(clusters: &[&Cluster], config: &Config) -> Vec<Namespace
             continue;
         };
         let secrets = by_namespace.entry(namespace).or_default();
-        if config.read_secrets {
+        if config.reads_secrets() {
             secrets.extend(secret_names(cluster, config).map(str::to_owned));
         }
     }

@@ -2,9 +2,9 @@
 
 use serde::Serialize;
 
+use crate::model::backup::Schedule;
 use crate::model::cluster::Cluster;
 use crate::model::quantity::Quantity;
-use crate::model::target::DEFAULT_BUFFER_RETENTION;
 
 /// A target with one volume for each backup.
 #[derive(Debug, Clone, Serialize)]
@@ -17,8 +17,8 @@ pub struct BufferDraft {
 }
 
 impl BufferDraft {
-    /// Returns `None` if Git does not show the size of the data volume, or no schedule writes to a
-    /// server that could fail.
+    /// Returns `None` if Git does not show the size of the data volume, if no schedule writes to a
+    /// server that could fail, or if one keeps every backup.
     pub fn for_cluster(cluster: &Cluster) -> Option<Self> {
         let size = Quantity::parse(cluster.data_volume_size.as_ref()?).ok()?;
         let spec = &cluster.backup;
@@ -28,8 +28,7 @@ impl BufferDraft {
             .filter(|storage| !storage.is_volume())
             .flat_map(|storage| spec.schedules_on(&storage.name));
 
-        // Each schedule also needs a volume for the backup in progress.
-        let volumes = schedules.count() as u128 * u128::from(DEFAULT_BUFFER_RETENTION + 1);
+        let volumes: u128 = schedules.map(Schedule::max_volumes).sum::<Option<_>>()?;
         (volumes > 0).then(|| Self {
             size: size.to_string(),
             volumes,

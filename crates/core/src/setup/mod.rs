@@ -25,8 +25,8 @@ pub use distribution::{Program, Registry};
 pub use drill::{DrillSite, check_drill_settings};
 pub use environment::GitHubEnvironment;
 pub use pipeline::{
-    CHECK_SCHEDULE, CiSystem, GITLAB_ENTRY_FILE, GITLAB_JOBS_FILE, gitlab_stage, parse_branch,
-    parse_image,
+    CHECK_SCHEDULE, CiSystem, GITLAB_ENTRY_FILE, GITLAB_JOBS_FILE, SHARED_SECRETS, gitlab_stage,
+    parse_branch, parse_image,
 };
 pub use preview_access::DeployedKinds;
 pub use release::{InstallStatus, PinnedArchive, ReleaseUrl};

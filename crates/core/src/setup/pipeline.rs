@@ -8,6 +8,9 @@ use crate::model::config::ForgeName;
 use crate::model::yaml;
 use crate::suggestion::{Flag, Hint, placeholder};
 
+/// The value of `--accept-risk` that lets every branch read the secrets of `advance`.
+pub const SHARED_SECRETS: &str = "shared-secrets";
+
 /// The file that GitLab reads.
 pub const GITLAB_ENTRY_FILE: &str = ".gitlab-ci.yml";
 /// leeward's jobs have a file of their own, which the entry file includes.
@@ -39,6 +42,11 @@ pub enum CiSystem {
 }
 
 impl CiSystem {
+    /// Returns whether the system cannot keep a secret from a branch that nobody has reviewed.
+    pub fn shares_secrets(self) -> bool {
+        self == Self::Gitea
+    }
+
     /// Returns the forge that this system belongs to.
     pub fn forge(self) -> ForgeName {
         match self {

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::Serialize;
 
 use super::ResourceCatalog;
-use crate::discovery::{Owner, Root, UnsettledSet};
+use crate::discovery::{Deployers, Owner, Root, UnsettledSet};
 use crate::model::argo::ARGO_GROUP;
 use crate::model::cluster::Cluster;
 use crate::model::helm::Installer;
@@ -58,10 +58,10 @@ pub struct DeployedKinds {
     /// The roots for which Git does not name the Flux Kustomization or Argo CD Application. A
     /// preview has to find it through the labels of the live objects.
     unowned_roots: BTreeSet<String>,
-    /// The names of the `ApplicationSet` objects that leeward cannot fully expand from Git. A
-    /// preview has to read their Applications from the API server.
+    /// The `ApplicationSet` objects with an Application whose name Git does not show, and which the
+    /// account therefore may not read.
     #[serde(skip)]
-    unsettled_sets: BTreeSet<String>,
+    sets_without_names: BTreeSet<String>,
     /// The custom kinds whose resource name and scope are guessed, because Git has no CRD for them.
     assumed_kinds: BTreeSet<String>,
 }
@@ -84,9 +84,18 @@ impl DeployedKinds {
 
     /// Adds the built `objects` of a root, each in the namespace to which the root's owners apply
     /// it. Also adds the Flux or Argo CD objects that a preview reads for those owners.
-    pub fn add_root(&mut self, root: &Root, objects: &[Object], catalog: &ResourceCatalog) {
+    pub fn add_root(
+        &mut self,
+        root: &Root,
+        objects: &[Object],
+        catalog: &ResourceCatalog,
+        deployers: &Deployers,
+    ) {
         if root.owner.is_none() && !objects.is_empty() {
-            self.add_unknown_controller(root);
+            // `add_unsettled_set` has the rights for an Application that Git does not settle.
+            if deployers.owners(&root.path).is_empty() {
+                self.add_unknown_controller(root);
+            }
             // An unknown controller probably puts the other objects beside the database.
             let cluster = objects.iter().find(|object| object.is_cluster());
             let default_namespace = cluster.and_then(|cluster| cluster.id.namespace.clone());
@@ -126,13 +135,26 @@ impl DeployedKinds {
     /// Adds an `ApplicationSet` whose Applications Git does not fully show, if they may deploy this
     /// repository. A preview then reads those Applications from the API server.
     pub fn add_unsettled_set(&mut self, set: &UnsettledSet) {
-        let ObjectId { group, name, .. } = set.id();
-        if set.may_have_root && parse_object_name("name", &name).is_ok() {
-            // Grant these rights cluster-wide. A Role would need the namespace of Argo CD, which
-            // not every site has.
-            insert(&mut self.cluster_wide, &group, "applicationsets", &name);
-            insert(&mut self.cluster_wide, "", "configmaps", "argocd-cm");
-            self.unsettled_sets.insert(name);
+        let name = set.id().name;
+        if !set.may_have_root || !is_object_name(&name) {
+            return;
+        }
+
+        // Grant these rights cluster-wide. A Role would need the namespace of Argo CD, which not
+        // every site has.
+        let rights = &mut self.cluster_wide;
+        insert(rights, ARGO_GROUP, "applicationsets", &name);
+        insert(rights, "", "configmaps", "argocd-cm");
+        for application in set.applications() {
+            let project = application.and_then(|known| known.value["spec"]["project"].as_str());
+            if let Some(project) = project.filter(|name| is_object_name(name)) {
+                insert(rights, ARGO_GROUP, "appprojects", project);
+            }
+            match application.filter(|known| is_object_name(&known.id.name)) {
+                Some(known) => insert(rights, ARGO_GROUP, "applications", &known.id.name),
+                // An Application of another team can have passwords in its Helm values.
+                None => self.sets_without_names.extend([name.clone()]),
+            }
         }
     }
 
@@ -149,10 +171,10 @@ impl DeployedKinds {
                 "Git does not name the controller of {}, so the preview account may read every Kustomization, GitRepository, Application and AppProject on that site",
                 list(&self.unowned_roots)
             ));
-        } else if !self.unsettled_sets.is_empty() {
+        } else if !self.sets_without_names.is_empty() {
             notes.push(format!(
-                "Git does not name the Applications of {}, so the preview account may read every Application and AppProject",
-                list(&self.unsettled_sets)
+                "Git does not name the Applications of {}, so the preview account may not read them: to compare their folders with the live objects, let it get them by name in a role of your own",
+                list(&self.sets_without_names)
             ));
         }
         if !self.assumed_kinds.is_empty() {
@@ -166,16 +188,13 @@ impl DeployedKinds {
 
     pub(crate) fn cluster_rules(&self) -> Vec<ReadRule<'_>> {
         let mut rules = to_rules(&self.cluster_wide);
-        for (group, resource) in CONTROLLER_RESOURCES {
-            let is_generated = group == ARGO_GROUP && !self.unsettled_sets.is_empty();
-            if is_generated || !self.unowned_roots.is_empty() {
-                rules.push(ReadRule {
-                    group,
-                    resource,
-                    names: None,
-                    may_list: false,
-                });
-            }
+        if !self.unowned_roots.is_empty() {
+            rules.extend(CONTROLLER_RESOURCES.map(|(group, resource)| ReadRule {
+                group,
+                resource,
+                names: None,
+                may_list: false,
+            }));
         }
         rules
     }
@@ -237,8 +256,11 @@ impl DeployedKinds {
     fn add_controller(&mut self, root: &Root, owner: &Owner) {
         let owner_id = Object::new(owner.manifest.clone()).id;
         // The name may be a template that only the controller can expand.
-        if parse_object_name("name", &owner_id.name).is_err() {
-            self.add_unknown_controller(root);
+        if !is_object_name(&owner_id.name) {
+            // `add_unsettled_set` reports the Applications of a set.
+            if owner_id.group != ARGO_GROUP {
+                self.add_unknown_controller(root);
+            }
             return;
         }
 
@@ -268,6 +290,10 @@ impl DeployedKinds {
         self.unowned_roots.insert(root.path.to_string());
         insert(&mut self.cluster_wide, "", "configmaps", "argocd-cm");
     }
+}
+
+fn is_object_name(name: &str) -> bool {
+    parse_object_name("name", name).is_ok()
 }
 
 fn insert(objects: &mut ObjectNames, group: &str, resource: &str, name: &str) {

@@ -57,6 +57,7 @@ macro_rules! flags {
 }
 
 flags! {
+    ACCEPT_RISK = "--accept-risk",
     ACCOUNT = "--account",
     ACTION = "--action",
     ACTIVATION = "--activation",

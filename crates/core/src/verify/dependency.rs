@@ -1,6 +1,7 @@
-//! Detects a Flux Kustomization or `HelmRelease` that applies nothing because of `spec.dependsOn`.
+//! Detects a live Flux or Argo CD object that applies nothing: it is suspended, or waits for an entry of
+//! `spec.dependsOn`.
 //!
-//! If the dependency deploys the failed storage, it holds back the failover for the whole outage.
+//! If such a dependency deploys the failed storage, it holds back the failover for the whole outage.
 
 use jiff::{SignedDuration, Timestamp};
 use serde_json::Value;
@@ -8,20 +9,37 @@ use serde_json::Value;
 use super::flux::describe_condition;
 use super::object_status::condition;
 use super::verdict::{Check, Outcome};
+use crate::model::argo::Application;
 use crate::model::duration::format_time;
 use crate::model::finding::{Finding, ids};
+use crate::model::flux::FluxObject;
 use crate::model::object::Object;
 
 /// Every commit makes a dependency briefly not ready, so only a longer wait counts.
 const MAX_DEPENDENCY_WAIT: SignedDuration = SignedDuration::from_mins(10);
 
-/// Returns whether Flux applies an object only while others are ready.
-pub fn has_dependencies(object: &Value) -> bool {
-    object.pointer("/spec/dependsOn/0").is_some()
+/// Warns if the `live` Flux or Argo CD object applies no change. `declared` is its manifest in Git.
+pub fn warn_stopped_controller(live: &Value, declared: &Value, now: Timestamp) -> Option<Finding> {
+    let reason = if live["kind"] == "Application" {
+        // A manual sync that Git declares is the team's way of working, and has its own warning.
+        let is_declared = Application(declared).pause_reason().is_some();
+        Application(live).pause_reason().filter(|_| !is_declared)
+    } else {
+        let is_suspended = FluxObject(live).is_suspended();
+        is_suspended.then(|| "spec.suspend: true".to_owned())
+    };
+    let Some(reason) = reason else {
+        return warn_blocking_dependency(live, now);
+    };
+
+    let id = Object::new(live.clone()).id;
+    let message = format!("the live `{id}` would not apply a merged change: {reason}");
+    let hint = "resume it, unless a restore or a direct change is under way";
+    Some(Finding::warn(ids::CONTROLLER_SUSPENDED, message).hint(hint))
 }
 
 /// Warns if a live object has waited too long for a dependency.
-pub fn warn_blocking_dependency(object: &Value, now: Timestamp) -> Option<Finding> {
+fn warn_blocking_dependency(object: &Value, now: Timestamp) -> Option<Finding> {
     let ready = condition(object, "Ready").filter(|ready| ready.reason == "DependencyNotReady")?;
     let since = ready.since?;
     let is_current = ready

@@ -57,7 +57,7 @@ pub use collector::{
 };
 pub use collector_settings::check_collector_settings;
 pub use controller_lookup::{find_controller, flux_source_ids, is_controller_object};
-pub use dependency::{check_dependencies, has_dependencies, warn_blocking_dependency};
+pub use dependency::{check_dependencies, warn_stopped_controller};
 pub use desired_cluster::DesiredCluster;
 pub use expected_change::ExpectedChange;
 pub use flux::FluxKustomization;

@@ -29,11 +29,8 @@ pub enum PodHealth {
 
 impl PodHealth {
     pub fn from_status(pod: &PodState, container: &str) -> Self {
-        if !pod.scheduling_error.is_empty() {
-            return Self::cannot_start(pod, "it is not scheduled", &pod.scheduling_error);
-        }
-
         if let Some(state) = pod.containers.iter().find(|state| state.name == container)
+            && pod.scheduling_error.is_empty()
             && has_crashed(state)
         {
             return Self::Crashed {
@@ -41,26 +38,28 @@ impl PodHealth {
             };
         }
 
-        match pod
-            .containers
-            .iter()
-            .find_map(|state| state.waiting.as_ref())
-        {
-            Some((reason, message)) if is_error_reason(reason) => {
-                Self::cannot_start(pod, reason, message)
-            }
-            _ => Self::Healthy,
-        }
+        Self::find_start_failure(pod).map_or(Self::Healthy, Self::CannotStart)
     }
 
-    fn cannot_start(pod: &PodState, reason: &str, status_message: &str) -> Self {
+    /// Returns why a pod is not scheduled, or why one of its containers cannot be created.
+    pub(crate) fn find_start_failure(pod: &PodState) -> Option<FailingPod> {
+        let (reason, status_message) = if pod.scheduling_error.is_empty() {
+            let mut containers = pod.containers.iter();
+            let (reason, message) = containers
+                .find_map(|state| state.waiting.as_ref())
+                .filter(|(reason, _)| is_error_reason(reason))?;
+            (reason.as_str(), message)
+        } else {
+            ("it is not scheduled", &pod.scheduling_error)
+        };
+
         let single_line = redact_quoted(status_message)
             .split_whitespace()
             .collect::<Vec<_>>()
             .join(" ");
         let shortened: String = single_line.chars().take(MAX_STATUS_MESSAGE_CHARS).collect();
 
-        Self::CannotStart(FailingPod {
+        Some(FailingPod {
             pod: pod.meta.name.clone(),
             message: format!("{reason}: {shortened}"),
             is_permanent: false,

@@ -29,15 +29,6 @@
 - op: replace
   path: "/spec/backup/schedule/0/storageName"
   value: "nas"
-- op: test
-  path: "/spec/backup/schedule/0/retention"
-  value: {"count":7,"deleteFromStorage":true,"type":"count"}
-- op: replace
-  path: "/spec/backup/schedule/0/retention"
-  value:
-    type: "count"
-    count: 2
-    deleteFromStorage: true
 
 # weekly moves, under a new name: retention counts by schedule name and would delete the good backups on minio-a.
 - op: test
@@ -52,15 +43,6 @@
 - op: replace
   path: "/spec/backup/schedule/1/storageName"
   value: "nas"
-- op: test
-  path: "/spec/backup/schedule/1/retention"
-  value: {"count":4,"deleteFromStorage":true,"type":"count"}
-- op: replace
-  path: "/spec/backup/schedule/1/retention"
-  value:
-    type: "count"
-    count: 2
-    deleteFromStorage: true
 
 # Volumes cannot hold binlogs: point-in-time recovery stays off until backups are on S3 again.
 - op: test

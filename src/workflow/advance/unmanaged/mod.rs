@@ -7,9 +7,7 @@ mod listing;
 use std::collections::BTreeMap;
 
 use leeward_core::advance::controller::{Decision, Step};
-use leeward_core::advance::{
-    AdvanceState, Progress, Protection, ProtectionState, Reason, has_symptoms,
-};
+use leeward_core::advance::{AdvanceState, Progress, Protection, Reason, has_symptoms};
 use leeward_core::model::cluster::Cluster;
 use leeward_core::model::finding::{Finding, ids};
 use leeward_core::model::live::ErrorReason;
@@ -100,13 +98,12 @@ pub(super) fn watch(
             // the live object records it. So override its verdict if the entry shows that a person
             // has to act.
             Some(verdict)
-                if verdict.state == ProtectionState::Protected
-                    && entry.state == AdvanceState::NeedsPerson =>
+                if verdict.state.is_good() && entry.state == AdvanceState::NeedsPerson =>
             {
-                Protection::new(ProtectionState::Unprotected, &entry.progress.message)
+                Protection::unprotected(&entry.progress.message)
             }
             Some(verdict) => verdict,
-            None => Protection::new(ProtectionState::Unknown, "the cluster was not read"),
+            None => Protection::unknown("the cluster was not read"),
         };
         log.protection.push(ClusterProtection {
             cluster: entry.cluster.clone(),

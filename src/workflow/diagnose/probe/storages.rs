@@ -2,7 +2,7 @@
 
 use jiff::Timestamp;
 use leeward_adapters::s3::{S3Location, StorageProbe, UnsupportedStorage, probe};
-use leeward_core::diagnose::{Log, error_lines, probe_log_name};
+use leeward_core::diagnose::{Log, diagnose_probe, error_lines, probe_log_name};
 use leeward_core::failure::{Failure, refused, usage};
 use leeward_core::model::backup::{BackupSpec, Storage};
 use leeward_core::model::live::ErrorReason;
@@ -21,6 +21,8 @@ use crate::workflow::shared::integrity::{StorageKeys, StorageSecrets};
 
 const TOKEN_NEEDS_TLS: &str =
     "leeward does not send the environment's session token over plain http";
+
+const FOREIGN_KEY: &str = "the environment's key is refused and may not be the cluster's";
 
 /// The cluster whose storages are probed.
 #[derive(Clone, Copy)]
@@ -67,10 +69,20 @@ pub(super) fn probe_storages(
         ));
     }
 
-    let results = match &shared.probes {
-        Some(cache) => cache.probe(&requests, options.timeout, now),
-        None => probe(shared.workspace.forwards(), &requests, options.timeout, now),
+    let send = |requests: &[StorageProbe]| match &shared.probes {
+        Some(cache) => cache.probe(requests, options.timeout, now),
+        None => probe(shared.workspace.forwards(), requests, options.timeout, now),
     };
+    let mut results = send(&requests);
+    for (request, result) in requests.iter().zip(&mut results) {
+        if result.as_ref().is_ok_and(has_refused_foreign_key) {
+            let without_key = StorageProbe {
+                keys: Err(FOREIGN_KEY.to_owned()),
+                ..request.clone()
+            };
+            *result = send(&[without_key]).remove(0);
+        }
+    }
 
     let mut probes = Vec::new();
     for (storage, plan) in plans {
@@ -98,6 +110,14 @@ pub(super) fn probe_storages(
         .into_iter()
         .map(|(name, log)| LogInput::from_probe(&probe_log_name(name), log))
         .collect())
+}
+
+/// Returns whether the storage has refused a key from the environment. That proves nothing, because
+/// the key may belong to any other account. A log that names a leftover test object must not be replaced.
+fn has_refused_foreign_key(log: &ProbeLog) -> bool {
+    log.contains(ProbeFinding::EnvironmentKeys)
+        && !log.contains(ProbeFinding::Leftover)
+        && diagnose_probe(log).cause.is_credential_failure()
 }
 
 fn check_storage_names(

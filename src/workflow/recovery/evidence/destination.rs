@@ -66,6 +66,7 @@ pub(super) fn test_destinations(
                 .cluster(&planned.cluster.id)
                 .unwrap_or(&planned.cluster),
             live: on_site.get(index).and_then(Option::as_ref),
+            writes: false,
             destinations: planned.destinations(plan.stage),
         })
         .collect();

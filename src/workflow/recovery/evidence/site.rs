@@ -20,7 +20,8 @@ use leeward_core::plan::{
     ClusterPlan, Plan, RequiredSecret, SecretContent, SecretState, SiteFacts,
 };
 use leeward_core::render::proof::produced_secrets;
-use leeward_core::verify::{has_dependencies, warn_blocking_dependency};
+use leeward_core::verify::warn_stopped_controller;
+use serde_json::Value;
 
 use super::destination::{DestinationEvidence, test_destinations};
 use super::live_backups::LiveBackups;
@@ -176,7 +177,7 @@ impl<'a> SiteReader<'a> {
                     *detail = ReadDetail::Whole;
                 }
             }
-            for id in self.dependent_controllers(cluster) {
+            for (id, _) in self.list_controllers(cluster) {
                 details.insert(id, ReadDetail::Whole);
             }
             if cluster.needs_activity_check() {
@@ -225,17 +226,17 @@ impl<'a> SiteReader<'a> {
             };
             cluster.check_site(&facts);
 
-            for id in self.dependent_controllers(cluster) {
+            for (id, declared) in self.list_controllers(cluster) {
                 match &objects[&id] {
-                    ReadResult::Found(object) => {
-                        cluster
-                            .findings
-                            .extend(warn_blocking_dependency(object, self.now));
+                    ReadResult::Found(live) => {
+                        if let Some(warning) = warn_stopped_controller(live, &declared, self.now) {
+                            cluster.report_stopped_controller(warning);
+                        }
                     }
                     ReadResult::Unread(error) => {
-                        cluster.note_failed_read(&format!("`{id}`"), &error.message);
+                        cluster.report_unread_controller(&format!("`{id}`"), &error.message);
                     }
-                    // This Flux object deploys the root to another site.
+                    // The object deploys the root to another site, or from a central controller.
                     ReadResult::Absent(_) => {}
                 }
             }
@@ -254,21 +255,17 @@ impl<'a> SiteReader<'a> {
         plan.required_secrets(self.stage, live.as_ref())
     }
 
-    /// Returns the Flux objects that deploy a cluster and have `spec.dependsOn` in Git.
-    fn dependent_controllers(&self, plan: &ClusterPlan) -> Vec<ObjectId> {
+    /// Returns the Flux and Argo CD objects that deploy a cluster, each with its manifest in Git.
+    fn list_controllers(&self, plan: &ClusterPlan) -> Vec<(ObjectId, Value)> {
         let root = self.state.roots.get(&plan.cluster.id.root);
-        let mut ids: Vec<ObjectId> = root
+        let owners = root
             .into_iter()
             .flat_map(|built| built.root.owners())
-            .filter(|owner| has_dependencies(&owner.manifest))
-            .map(|owner| Object::new(owner.manifest.clone()).id)
-            .collect();
-        if let Some((id, manifest)) = plan.cluster.backup_source.installer_manifest()
-            && has_dependencies(manifest)
-        {
-            ids.push(id);
-        }
-        ids
+            .map(|owner| (Object::new(owner.manifest.clone()).id, &owner.manifest));
+        owners
+            .chain(plan.cluster.backup_source.installer_manifest())
+            .map(|(id, manifest)| (id, manifest.clone()))
+            .collect()
     }
 
     fn reads_values(&self, secret: &RequiredSecret) -> bool {

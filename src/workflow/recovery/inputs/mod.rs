@@ -5,6 +5,7 @@ mod secrets;
 mod target;
 mod written_storages;
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use anyhow::Context as _;
@@ -162,6 +163,7 @@ pub(super) fn build_subject(
         has_name_clash,
         is_binlog_location_empty: cluster_config.and_then(|entry| entry.binlogs_empty)
             == Some(true),
+        used_binlog_storages: BTreeSet::new(),
         incident_in_base: incidents().find(is_this_incident).cloned(),
         other_incidents: incidents()
             .filter(|incident| !is_this_incident(incident))

@@ -64,9 +64,9 @@ impl IneffectiveOverlays {
     }
 
     /// Adds the findings to the plan, and counts the repair as an effect of merging it.
-    pub(crate) fn add_to_plan(mut self, plan: &mut Plan) {
+    pub(crate) fn add_to_plan(&self, plan: &mut Plan) {
         for planned in &mut plan.clusters {
-            let Some(overlay) = self.by_cluster.remove(&planned.cluster.id) else {
+            let Some(overlay) = self.by_cluster.get(&planned.cluster.id) else {
                 continue;
             };
 
@@ -76,7 +76,7 @@ impl IneffectiveOverlays {
                 planned.changes_on_merge.clone_from(&planned.changes);
             }
 
-            planned.findings.insert(0, overlay.finding);
+            planned.findings.insert(0, overlay.finding.clone());
             planned.findings.sort_by_key(|finding| finding.level);
         }
     }

@@ -1,4 +1,4 @@
-//! Tests a destination without writing to it: its server, bucket and key, or its `StorageClass`.
+//! Tests a destination: its server, bucket and key, or its `StorageClass`.
 
 use leeward_adapters::errors::to_failure;
 use leeward_core::model::backup::Storage;
@@ -20,6 +20,8 @@ pub(crate) struct DestinationTest<'a> {
     /// The live cluster, whose Secrets have the keys. With `None`, only keys from a file are used.
     pub(crate) live: Option<&'a LiveCluster>,
     pub(crate) destinations: Vec<Destination<'a>>,
+    /// Whether a test object is written. Only that finds a full storage or a key that can only read.
+    pub(crate) writes: bool,
 }
 
 impl DestinationTest<'_> {
@@ -69,7 +71,7 @@ impl DestinationTest<'_> {
             .live
             .zip(client.as_deref())
             .map(|(live, client)| live.storages(client));
-        match prober.probe(cluster, &storage, false) {
+        match prober.probe(cluster, &storage, self.writes) {
             // Pass the storage as Git has it, because messages quote it and a resolved setting may
             // come from a Secret.
             Ok(probed) => judge_target(

@@ -136,6 +136,28 @@ impl Prober {
         })
     }
 
+    /// Returns whether `target` is on the server of `source`, whatever their host names are.
+    ///
+    /// One address can lead to several servers, as with an ingress. So the target's bucket and key must
+    /// also work under the other name. That request goes to the same address as those for the target.
+    pub(crate) fn is_same_server(
+        &self,
+        cluster: ClusterStorages<'_>,
+        source: &Storage,
+        target: &Storage,
+    ) -> bool {
+        let address_of = |storage| self.probe(cluster, storage, false).ok()?.log.address;
+        let address = address_of(source);
+        if address.is_none() || address != address_of(target) {
+            return false;
+        }
+
+        let mut renamed = target.clone();
+        renamed.value["s3"]["endpointUrl"] = source.url_and_bucket().0.into();
+        self.probe(cluster, &renamed, false)
+            .is_ok_and(|probed| probed.health() == Health::Works)
+    }
+
     /// Lists the `StorageClasses` of a site once.
     pub(crate) fn storage_classes(&self, client: &KubeClient) -> Arc<ListResult> {
         let context = client.context().map(str::to_owned);

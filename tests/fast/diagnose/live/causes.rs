@@ -312,7 +312,7 @@ fn status_messages_count_only_while_the_cluster_is_in_error() {
 
     live.cluster["status"]["message"] =
         json!(["wrong PXC options: validate cr: storage gone doesn't exist"]);
-    assert_eq!(diagnosed_cause(&live), "Healthy (certain)");
+    assert_eq!(diagnosed_cause(&live), "Healthy (likely)");
     assert_eq!(finding_ids(&live), ["messages-stale"]);
 
     live.cluster["status"]["state"] = "error".into();

@@ -62,8 +62,8 @@ fn cluster_with_running_backup(created: &str, state: &str) -> LiveCluster {
 }
 
 #[test]
-fn a_cluster_whose_latest_backup_succeeded_is_healthy() {
-    assert_eq!(diagnosed_cause(&healthy_cluster()), "Healthy (certain)");
+fn a_backup_that_was_not_read_makes_a_cluster_only_likely_healthy() {
+    assert_eq!(diagnosed_cause(&healthy_cluster()), "Healthy (likely)");
 }
 
 #[test]
@@ -185,7 +185,7 @@ fn operator_errors_about_other_hosts_are_only_notes() {
     let run = live.diagnose_json();
 
     assert_eq!(run.code, 0, "{run:?}");
-    assert_eq!(cause_and_confidence(&run), "Healthy (certain)", "{run:?}");
+    assert_eq!(cause_and_confidence(&run), "Healthy (likely)", "{run:?}");
     assert_eq!(field(&run, "/next"), Value::Null);
 
     let notes = field(&run, "/notes").to_string();

@@ -61,13 +61,15 @@ fn the_commands_make_the_same_change_as_the_proposal_and_status_reports_it_until
         json!({"suspend": true})
     );
 
-    let live = apply_json_patch(
-        before,
-        &extract_patch(
-            &run.stdout,
-            "perconaxtradbcluster.pxc.percona.com cluster1 -n pxc-a",
-        ),
+    let patch = extract_patch(
+        &run.stdout,
+        "perconaxtradbcluster.pxc.percona.com cluster1 -n pxc-a",
     );
+    // Another site can have the same names, but its storage has another address.
+    let address = "/spec/backup/storages/minio-a/s3/endpointUrl";
+    let test = json!({"op": "test", "path": address, "value": before.pointer(address)});
+    assert!(patch.as_array().unwrap().contains(&test), "{patch:#}");
+    let live = apply_json_patch(before, &patch);
 
     // A comment in the script has the command that proposes the same change in Git.
     let propose = run

@@ -144,7 +144,6 @@ impl Estate {
         Truth {
             now: self.world.now,
             reads_secrets: self.setup.reads_secrets,
-            counts_approval: self.setup.counts_approval,
             is_reachable: matches!(self.access_fault, None | Some(AccessFault::TokenExpired)),
             is_token_expired: self.access_fault == Some(AccessFault::TokenExpired),
             servers: servers.collect(),

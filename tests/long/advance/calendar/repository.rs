@@ -17,8 +17,6 @@ pub(super) const RETENTION: usize = 2;
 pub(super) struct Setup {
     pub(super) binlogs: Option<ServerName>,
     pub(super) reads_secrets: bool,
-    /// Whether `leeward.yaml` has `alarmAfterMinutes`, which earlier releases refuse.
-    pub(super) counts_approval: bool,
     /// The hours by which the operator's time zone is ahead of UTC.
     pub(super) zone_hours: i64,
 }
@@ -34,7 +32,6 @@ impl Setup {
         Self {
             binlogs,
             reads_secrets: seed % 4 != 3,
-            counts_approval: seed % 8 < 4,
             zone_hours: i64::from(seed % 5 == 2),
         }
     }
@@ -50,16 +47,13 @@ impl Setup {
                 "credentialsSecret": "keys",
             })
         };
-        let mut config = json!({
+        let config = json!({
             "version": 1,
             "forge": "gitea",
             "readSecrets": self.reads_secrets,
             "targets": {TARGET: target(TARGET), SPARE: target(SPARE)},
             "targetOrder": [TARGET, SPARE],
         });
-        if self.counts_approval {
-            config["alarmAfterMinutes"] = 180.into();
-        }
         repo.write(
             "leeward.yaml",
             &(serde_yaml::to_string(&config).unwrap() + "clusters:\n"),

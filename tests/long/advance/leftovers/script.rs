@@ -184,13 +184,13 @@ fn a_restore_in_another_namespace_stops_the_script() {
         "{stopped:?}"
     );
 
-    // An account that cannot see this Restore checks less than the script says.
+    // An account that cannot see this Restore must not delete either.
     let all_restores = "/apis/pxc.percona.com/v1/perconaxtradbclusterrestores";
     let forbidden = responses::failure(403, "Forbidden", "cannot list at the cluster scope");
     stored.world.sites[0].api.add_route(all_restores, forbidden);
     let stopped = stored.shell(&script);
     assert!(
-        stopped.stderr.contains("in another namespace") && stored.holdings() == before,
+        stopped.stderr.contains("could not be listed") && stored.holdings() == before,
         "{stopped:?}"
     );
 }

@@ -5,7 +5,8 @@ use super::reconciler::Reconciler;
 use super::risk::Risk;
 use super::{Entry, OpenIncident, Step};
 use crate::advance::{AdvanceState, Progress, Reason};
-use crate::model::observed::RestoreObject;
+use crate::diagnose::Remedy;
+use crate::model::observed::{BackupObject, RestoreObject};
 use crate::suggestion::Flag;
 
 impl Reconciler<'_> {
@@ -40,8 +41,8 @@ impl Reconciler<'_> {
         }
     }
 
-    /// Reports a risk that rules out every test backup. After a failed restore, a successful test
-    /// backup would end the alarm although nobody has looked at the data.
+    /// Reports a risk that rules out every test backup. After a failed restore, it would save data
+    /// that nobody has looked at. In the other cases, it would get no further than the last Backup.
     fn check_blocker(&self, risk: &Risk<'_>) -> Option<Progress> {
         let diagnose = self.cluster.commands.diagnose();
         let progress = Progress::new(Reason::Diagnosis, risk.to_string());
@@ -51,7 +52,10 @@ impl Reconciler<'_> {
                     .hint(diagnose)
                     .hint(RestoreObject::INTERRUPTION_HINT),
             ),
-            Risk::OperatorSilent(_) => Some(progress.hint(self.operator_command())),
+            Risk::OperatorSilent(_) | Risk::ResultMissing(_) => {
+                Some(progress.hint(self.operator_command()))
+            }
+            Risk::PodBlocked(..) => Some(progress.hint(diagnose)),
             _ => None,
         }
     }
@@ -81,6 +85,11 @@ impl Reconciler<'_> {
                 let progress = Progress::new(Reason::Diagnosis, &problem.message);
                 return Some(progress.hints(problem.hint.clone()));
             }
+            // Further attempts follow, but no storage can make up for the database.
+            Risk::BackupFailed(backup) if self.has_database_failed_twice(backup) => {
+                let progress = Progress::new(Reason::Diagnosis, risk.to_string());
+                return Some(progress.hint(commands.diagnose()));
+            }
             Risk::BackupsBlocked | Risk::BackupFailed(_) => self.has_failed_backup(),
             Risk::NewHistory(restore) if restore.is_finished() => {
                 !self.live.state.is_paused && !self.live.spec.schedules.is_empty()
@@ -91,6 +100,13 @@ impl Reconciler<'_> {
         };
         (is_due && self.find_grace().is_none() && !self.is_recovery_under_way())
             .then(|| Progress::new(Reason::Diagnosis, risk.to_string()).hint(commands.diagnose()))
+    }
+
+    fn has_database_failed_twice(&self, newest: &BackupObject) -> bool {
+        let mut diagnoses = self.cluster.facts.diagnoses.values().flatten();
+        self.cluster_grace.is_none()
+            && self.follows_failure(newest)
+            && diagnoses.any(|diagnosed| diagnosed.remedy == Remedy::LookAtDatabase)
     }
 
     /// Returns whether a backup, a rollout or a pull request may still get the backups running. A

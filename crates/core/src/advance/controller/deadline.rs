@@ -7,7 +7,7 @@ use jiff::Timestamp;
 
 use super::reconciler::Reconciler;
 use super::risk::Risk;
-use super::{Entry, Fact, OpenIncident, Presence, ProbeRecord, Step};
+use super::{Entry, Fact, Presence, ProbeRecord, Step};
 use crate::advance::{Progress, ProtectionState, Reason};
 use crate::model::duration::{format_duration, format_time};
 use crate::model::incident::{Action, Stage};
@@ -18,8 +18,8 @@ impl Reconciler<'_> {
     /// Adds two times to the verdict: since when the cluster has not been protected, and when its
     /// last backup ended. Also lists the annotations that record the first time for later runs.
     pub(super) fn add_times_to_verdict(&mut self) {
-        let is_protected = self.decision.protection.state == ProtectionState::Protected;
-        let since = (!is_protected && !self.is_chosen()).then(|| self.find_beginning());
+        let is_good = self.decision.protection.state.is_good();
+        let since = (!is_good && !self.is_chosen()).then(|| self.find_beginning());
         self.decision.deadline.records = self.list_records(since);
 
         self.decision.protection.since = since;
@@ -32,28 +32,18 @@ impl Reconciler<'_> {
             return Ok(());
         };
         let limit = self.run.alarm_delay();
-        let has_passed = |start: Timestamp| self.run.now.duration_since(start) >= limit;
-        if !has_passed(since) {
+        if self.run.now.duration_since(since) < limit {
             return Ok(());
         }
         self.decision.deadline.has_passed = true;
-
-        // Earlier releases promise the exit code 0 for the time up to a merge.
-        if self.run.config.alarm_after_minutes.is_none() {
-            let mut entries = self.decision.entries.iter();
-            if entries.any(|entry| self.awaits_approval(entry))
-                || !self.cluster.facts.merged_at().is_none_or(has_passed)
-            {
-                return Ok(());
-            }
-        }
         if self.is_restoring() || self.has_promising_backup()? {
             return Ok(());
         }
 
-        let verdict = match self.decision.protection.state {
-            ProtectionState::Unknown => "the protection has been unknown",
-            ProtectionState::Unprotected | ProtectionState::Protected => "not protected",
+        let verdict = if self.decision.protection.state == ProtectionState::Unknown {
+            "the protection has been unknown"
+        } else {
+            "not protected"
         };
         let message = format!(
             "{verdict} since {}, which exceeds the limit of {} (`alarmAfterMinutes`); {}",
@@ -141,21 +131,6 @@ impl Reconciler<'_> {
         let name = newest.map(|backup| &backup.meta.name);
         let outdated = name.filter(|name| records.get(*name) != since.as_ref());
         outdated.map(to_record).into_iter().collect()
-    }
-
-    /// Returns whether `entry` opens a pull request or waits for its approval. A cleanup does not
-    /// count, because its merge protects nothing.
-    fn awaits_approval(&self, entry: &Entry) -> bool {
-        let proposes_cleanup =
-            |open: &OpenIncident| open.open_pull_request(Stage::Cleanup).is_some();
-        match &entry.step {
-            Step::Propose(next) => next.stage != Stage::Cleanup,
-            Step::Report(progress) => {
-                progress.reason == Reason::Approval
-                    && !self.incident_of(entry).is_some_and(proposes_cleanup)
-            }
-            step => step.opens_pull_request(),
-        }
     }
 
     fn is_restoring(&self) -> bool {

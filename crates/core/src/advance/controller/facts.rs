@@ -10,7 +10,7 @@ use crate::integrity::Restorability;
 use crate::model::backup::BackupSpec;
 use crate::model::finding::Finding;
 use crate::model::incident::{Action, Stage};
-use crate::model::observed::RestoreObject;
+use crate::model::observed::{JobState, PodState, RestoreObject};
 use crate::model::setting::SuggestedSetting;
 use crate::readiness::{OutageRehearsal, TargetCandidate};
 use crate::report::{DiagnosisReport, PullRequestStatus};
@@ -44,7 +44,7 @@ pub enum Fact {
     StoredData(Option<String>),
     Restores,
     /// The Jobs of the Backups that are running.
-    FailedPods,
+    BackupJobs,
     CollectorEndpoint,
     SettledSpec,
     ClosedRescues {
@@ -67,7 +67,7 @@ impl Fact {
     pub(super) fn rank(&self) -> u8 {
         match self {
             Self::Verification(_) | Self::Restores => 0,
-            Self::StoredData(_) | Self::FailedPods | Self::CollectorEndpoint => 1,
+            Self::StoredData(_) | Self::BackupJobs | Self::CollectorEndpoint => 1,
             Self::SettledSpec => 2,
             Self::Diagnosis(_) => 3,
             Self::ClosedRescues { .. } | Self::StageRejection { .. } => 4,
@@ -84,9 +84,9 @@ pub struct Facts {
     pub stored_data: Option<StoredData>,
     /// An `Err` explains why the Restores could not be listed.
     pub restores: Option<Result<Vec<RestoreObject>, String>>,
-    /// The number of failed pods, by the name of each running Backup that has a Job. An `Err` explains
-    /// why a Job could not be read.
-    pub failed_pods: Option<Result<BTreeMap<String, u32>, String>>,
+    /// By the name of each running Backup that has a Job. An `Err` explains why a Job or its pods
+    /// could not be read.
+    pub backup_jobs: Option<Result<BTreeMap<String, BackupJob>, String>>,
     /// The URL in the Deployment of the binlog collector, if it has one. An `Err` explains why the
     /// Deployment could not be read.
     pub collector_endpoint: Option<Result<Option<String>, String>>,
@@ -110,6 +110,13 @@ impl Facts {
         let verifications = self.verifications.values().flatten();
         verifications.filter_map(|stage| stage.merged_at).max()
     }
+}
+
+/// The Job of a running Backup.
+pub struct BackupJob {
+    pub state: JobState,
+    /// Empty once the Job has ended.
+    pub pods: Vec<PodState>,
 }
 
 /// The result of `verify` for a merged stage, with the Backups that exist.

@@ -14,7 +14,7 @@ use super::{Diagnosed, DiagnosisRef, Fact, IncidentPlan, NewIncident, ObservedCl
 use crate::advance::refused_key::needs_collector_restart;
 use crate::advance::{AdvanceState, KeyState, Progress, Reason, Rescue};
 use crate::diagnose::{Cause, Remedy};
-use crate::model::backup::{Schedule, Storage};
+use crate::model::backup::Storage;
 use crate::model::incident::Action;
 use crate::model::observed::{BackupObject, BackupState};
 use crate::readiness::{Health, NextRun};
@@ -305,7 +305,7 @@ impl<'a> Reconciler<'a> {
     fn replace_missed_run(&mut self, run: &NextRun<'_>) -> Option<Progress> {
         let storage = self
             .find_working_storage(&run.schedule.storage)
-            .filter(|storage| self.may_retry(storage) && !self.has_broken_schedule(run.schedule))?;
+            .filter(|storage| self.may_retry(storage) && !self.has_broken_schedule(run))?;
         Some(self.attempt_backup(CATCH_UP_PURPOSE, &storage.name, &run.describe_miss()))
     }
 
@@ -320,7 +320,7 @@ impl<'a> Reconciler<'a> {
             })
     }
 
-    fn follows_failure(&self, failed: &BackupObject) -> bool {
+    pub(super) fn follows_failure(&self, failed: &BackupObject) -> bool {
         let backups = self.live.backups_on(&failed.storage);
         let earlier = backups.filter(|backup| backup.meta.created_at < failed.meta.created_at);
         self.clock.has_failed_last_backup(earlier)
@@ -328,10 +328,9 @@ impl<'a> Reconciler<'a> {
 
     /// Returns whether the schedule has missed its previous run too, or has never run, and nothing shows
     /// that the cluster was not ready.
-    fn has_broken_schedule(&self, schedule: &Schedule) -> bool {
-        let backups = self
-            .schedule_history(self.run.now)
-            .list_backups_of(schedule);
+    fn has_broken_schedule(&self, run: &NextRun<'_>) -> bool {
+        let history = self.schedule_history(self.before_failover_delay());
+        let backups = history.list_backups_of(run.schedule);
         let successes = backups
             .iter()
             .copied()
@@ -347,7 +346,7 @@ impl<'a> Reconciler<'a> {
             .iter()
             .any(|backup| backup.schedule.is_some() && backup.meta.created_at > created_at);
 
-        has_missed_before
+        (has_missed_before || history.has_missed_next_run_too(run))
             && !has_run_since
             && self.live.state.in_state_since(&["ready"]) <= newest.and_then(BackupObject::ended_at)
     }

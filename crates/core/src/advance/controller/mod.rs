@@ -10,6 +10,7 @@
 //! The rules are methods of the `Reconciler` in `reconciler`. For each cluster:
 //!
 //! 1. `verdict` lists its risks, and `grace` decides which of them may still pass by themselves.
+//!    Without a risk, `evidence` decides whether the cluster is known to be protected.
 //! 2. `incidents` and `original` find the next step of each open incident.
 //! 3. `failure` and `protection` may replace that step, because working backups come first.
 //!    `way_out` chooses where the backups of a failed storage go. While a rescue awaits approval,
@@ -30,6 +31,7 @@ mod coverage;
 mod deadline;
 mod decision;
 mod direct_failover;
+mod evidence;
 mod exposure;
 mod facts;
 mod failure;
@@ -45,6 +47,7 @@ mod protection;
 mod pull_requests;
 mod reconciler;
 mod risk;
+mod stalled_jobs;
 mod symptoms;
 mod verdict;
 mod way_out;
@@ -54,8 +57,8 @@ pub use decision::{
     NextStage, ProbeRecord, Review, Step, Unchecked,
 };
 pub use facts::{
-    Diagnosed, Fact, Facts, Presence, Rejection, Request, StoredData, TargetQuery, Targets,
-    Verification, recommend_move,
+    BackupJob, Diagnosed, Fact, Facts, Presence, Rejection, Request, StoredData, TargetQuery,
+    Targets, Verification, recommend_move,
 };
 use fleet::Fleet;
 pub use incidents::await_approval;
@@ -63,7 +66,7 @@ pub use observed::{ClusterObjects, Commands, ObservedCluster, OpenIncident, Run,
 pub use pull_requests::{IncidentChoice, PullRequests, RescueGroup, StageGroup};
 use reconciler::{Interrupt, Reconciler};
 
-use crate::advance::{AdvanceState, Progress, Protection, ProtectionState, Reason};
+use crate::advance::{AdvanceState, Progress, Protection, Reason};
 use crate::lifecycle::Rollout;
 
 /// Returns one decision for each cluster, and the pull requests that they share.
@@ -133,7 +136,7 @@ fn report_unread(cluster: &ObservedCluster<'_>) -> Result<Decision, Fact> {
     let mut incidents = cluster.incidents.iter();
     let current = incidents.rposition(|open| open.is_merged() || open.rollout == Rollout::Proposed);
     Ok(Decision {
-        protection: Protection::new(ProtectionState::Unknown, message),
+        protection: Protection::unknown(message),
         entries: vec![Entry::new(current, Step::Report(progress))],
         ..Decision::default()
     })

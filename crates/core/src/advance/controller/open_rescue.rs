@@ -32,6 +32,8 @@ impl<'a> Reconciler<'a> {
         } else if may_work && self.failed_backups().next().is_none() {
             self.find_other_failure(rescue)
                 .or_else(|| self.start_base_backup())
+                // Only a backup can show that a storage which the probe cannot judge has returned.
+                .or_else(|| self.awaits_probe_backup().then(|| self.check_probes())?)
         } else {
             self.find_other_failure(rescue)
         };

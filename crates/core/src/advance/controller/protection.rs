@@ -263,7 +263,7 @@ impl<'a> Reconciler<'a> {
     }
 
     /// Starts or awaits a probe backup if a storage in use has not passed its probe.
-    fn check_probes(&mut self) -> Option<Progress> {
+    pub(super) fn check_probes(&mut self) -> Option<Progress> {
         let mut pending = None;
         for storage in self.cluster.scheduled_storages() {
             if let Some(cause) = self.cluster.health(&storage.name).fault() {

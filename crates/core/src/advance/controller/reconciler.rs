@@ -12,7 +12,6 @@ use crate::advance::Progress;
 use crate::model::backup::BackupSpec;
 use crate::model::finding::{Finding, Level};
 use crate::model::incident::Stage;
-use crate::model::observed::BackupObject;
 use crate::model::symptoms::BackupClock;
 
 /// Builds the decision for one cluster.
@@ -71,20 +70,10 @@ impl<'a> Reconciler<'a> {
         require(known, || Fact::Diagnosis(storage))
     }
 
-    /// Returns how many attempts of an unfinished Backup have failed, or `None` if that is unknown.
-    pub(super) fn count_failed_pods(&self, backup: &BackupObject) -> Result<Option<u32>, Fact> {
-        if !backup.has_active_job() {
-            return Ok(Some(0));
-        }
-        let known = self.cluster.facts.failed_pods.as_ref();
-        let counts = known.ok_or(Fact::FailedPods)?.as_ref().ok();
-        Ok(counts.map(|counts| counts.get(&backup.meta.name).copied().unwrap_or_default()))
-    }
-
     /// Warns about the Jobs and the Deployment that a rule has asked for, and that could not be read.
     pub(super) fn name_unread_workloads(&mut self) {
         let facts = &self.cluster.facts;
-        if let Some(Err(reason)) = &facts.failed_pods {
+        if let Some(Err(reason)) = &facts.backup_jobs {
             self.name_unchecked(Level::Warn, "the Jobs of the running Backups", reason);
         }
         if let Some(Err(reason)) = &facts.collector_endpoint {

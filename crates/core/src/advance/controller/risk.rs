@@ -7,14 +7,19 @@ use crate::model::backup::Storage;
 use crate::model::duration::format_time;
 use crate::model::observed::{BackupObject, BackupState, RestoreObject};
 use crate::readiness::{CheckResult, NextRun};
+use crate::verify::FailingPod;
 
 pub(super) enum Risk<'a> {
-    /// The Restore has failed after it had stopped the cluster, and no backup has followed.
+    /// The Restore has failed after it had stopped the cluster, and no person has dealt with that.
     RestoreFailed(&'a RestoreObject),
     /// No backup has succeeded since this Restore, which may still be running.
     NewHistory(&'a RestoreObject),
     /// The operator has given this Backup no status, although nothing holds it up.
     OperatorSilent(&'a BackupObject),
+    /// The Job of this Backup has ended, but the operator has left the Backup running.
+    ResultMissing(&'a BackupObject),
+    /// The pod of this Backup cannot start.
+    PodBlocked(&'a BackupObject, FailingPod),
     StorageFails(&'a Storage, Cause),
     /// The cluster is in state `error`.
     BackupsBlocked,
@@ -62,6 +67,16 @@ impl fmt::Display for Risk<'_> {
                 f,
                 "the operator has given Backup `{}` no status, although the cluster is ready",
                 backup.meta.name
+            ),
+            Self::ResultMissing(backup) => write!(
+                f,
+                "the Job of Backup `{}` has ended, but the operator has not recorded its result",
+                backup.meta.name
+            ),
+            Self::PodBlocked(backup, pod) => write!(
+                f,
+                "the pod of Backup `{}` cannot start ({})",
+                backup.meta.name, pod.message
             ),
             Self::StorageFails(storage, cause) => {
                 write!(

@@ -10,15 +10,14 @@ use crate::diagnose::Cause;
 use crate::integrity::Restorability;
 use crate::lifecycle::Rollout;
 use crate::model::backup::BackupSpec;
-use crate::model::duration::format_time;
 use crate::model::finding::Level;
 use crate::model::incident::Incident;
 use crate::model::observed::{BackupObject, BackupState, RestoreObject};
-use crate::model::progress::{Protection, ProtectionState};
+use crate::model::progress::Protection;
 use crate::readiness::{Health, check_paused_binlogs};
 
 /// The operator starts a Backup within seconds. This allows for a restart or an upgrade of its pod.
-const MAX_OPERATOR_DELAY: SignedDuration = SignedDuration::from_mins(10);
+pub(super) const MAX_OPERATOR_DELAY: SignedDuration = SignedDuration::from_mins(10);
 
 impl<'a> Reconciler<'a> {
     /// Sets the risks and the verdict.
@@ -42,19 +41,13 @@ impl<'a> Reconciler<'a> {
         }
 
         self.risks = self.list_risks()?;
-        self.decision.protection = if !self.risks.is_empty() {
+        self.decision.protection = if self.risks.is_empty() {
+            let backed_up_at = self.newest_backup().and_then(BackupObject::ended_at);
+            Protection::from_evidence(self.weigh_evidence()?, backed_up_at)
+        } else {
             let mut descriptions: Vec<String> = self.risks.iter().map(Risk::to_string).collect();
             descriptions.dedup();
-            Protection::new(ProtectionState::Unprotected, descriptions.join("; "))
-        } else if let Some(reason) = self.find_uncertainty() {
-            Protection::new(ProtectionState::Unknown, reason)
-        } else {
-            let time = self.newest_backup().and_then(BackupObject::ended_at);
-            let time = time.map_or_else(|| "an unknown time".to_owned(), format_time);
-            Protection::new(
-                ProtectionState::Protected,
-                format!("the newest backup is from {time}"),
-            )
+            Protection::unprotected(descriptions.join("; "))
         };
         Ok(())
     }
@@ -71,6 +64,7 @@ impl<'a> Reconciler<'a> {
 
         let ignored = self.find_ignored_backup();
         risks.extend(ignored.map(Risk::OperatorSilent));
+        risks.extend(self.find_stalled_job()?);
 
         let mut faults = Vec::new();
         for storage in self
@@ -182,19 +176,8 @@ impl<'a> Reconciler<'a> {
 
     /// Returns the newest Restore that has not failed, unless a backup has followed it.
     pub(super) fn find_unprotected_restore(&self) -> Option<&'a RestoreObject> {
-        // A Backup that was created during a restore waits for its end.
         let backed_up_at = self.newest_backup().and_then(BackupObject::ended_at);
-        let since = backed_up_at.max(self.live.state.meta.created_at);
-        let restores = self.restores().iter();
-        restores
-            .filter(|restore| {
-                if restore.is_finished() {
-                    restore.has_succeeded_since(since)
-                } else {
-                    restore.meta.created_at >= since
-                }
-            })
-            .max_by_key(|restore| restore.meta.created_at)
+        RestoreObject::find_without_backup(self.restores().iter(), self.live.state, backed_up_at)
     }
 
     fn find_backup_without_bucket(&self) -> Option<&'a BackupObject> {
@@ -252,28 +235,5 @@ impl<'a> Reconciler<'a> {
         let incidents: Vec<Incident> = merged.map(|open| open.incident.clone()).collect();
         check_paused_binlogs(live, None, &incidents)
             .map(|paused| Risk::BinlogsPaused(paused.message))
-    }
-
-    /// Returns why a cluster without a known risk cannot be called protected.
-    fn find_uncertainty(&self) -> Option<String> {
-        if self.live.state.is_paused {
-            return Some("the cluster is paused".to_owned());
-        }
-        if let Some(storage) = self.find_doubted_storage() {
-            return Some(format!("the probe of {} is inconclusive", storage.name));
-        }
-
-        let facts = &self.cluster.facts;
-        let stored = facts.stored_data.as_ref();
-        let unread = if stored.is_some_and(|stored| stored.backup.is_err()) {
-            "the newest backup"
-        } else if stored.is_some_and(|stored| stored.binlog_problem.is_err()) {
-            "the binlogs"
-        } else if matches!(facts.restores, Some(Err(_))) {
-            "the Restores"
-        } else {
-            return None;
-        };
-        Some(format!("{unread} could not be checked"))
     }
 }

@@ -41,9 +41,9 @@ pub struct DeletionReview<'a> {
     pub is_stopped: bool,
     /// The Restores of the cluster's namespace, or `None` if they were not read.
     pub restores: Option<&'a [RestoreObject]>,
-    /// The Restores of the site's other namespaces, as far as they were read. They can name a backup by
+    /// The Restores of other namespaces and sites, as far as they were read. They can name a backup by
     /// its address.
-    pub foreign_restores: &'a [RestoreObject],
+    pub foreign_restores: &'a [SiteRestores],
     pub incidents: &'a IncidentFacts,
     /// The Backups that this run has checked in their buckets.
     pub checked: &'a [CheckedBackup],
@@ -52,6 +52,13 @@ pub struct DeletionReview<'a> {
     /// The Backups that a person gives up before their time: their names, or `all`.
     pub given_up: &'a [String],
     pub now: Timestamp,
+}
+
+/// The Restores of one site.
+pub struct SiteRestores {
+    /// The kubeconfig context, or `None` for the cluster's own site.
+    pub context: Option<String>,
+    pub restores: Vec<RestoreObject>,
 }
 
 impl<'a> DeletionReview<'a> {
@@ -248,11 +255,17 @@ impl<'a> DeletionReview<'a> {
             .or_else(|| self.find_foreign_restore(has_address))
     }
 
-    /// Names a pending Restore of another namespace whose `spec` matches.
+    /// Names a pending Restore of another namespace or site whose `spec` matches.
     fn find_foreign_restore(self, matches: impl Fn(&Value) -> bool) -> Option<String> {
-        let mut pending = RestoreObject::list_pending(self.foreign_restores);
-        let meta = &pending.find(|restore| matches(&restore.spec))?.meta;
-        Some(format!("{}/{}", meta.namespace, meta.name))
+        self.foreign_restores.iter().find_map(|site| {
+            let mut pending = RestoreObject::list_pending(&site.restores);
+            let meta = &pending.find(|restore| matches(&restore.spec))?.meta;
+            let name = format!("{}/{}", meta.namespace, meta.name);
+            Some(match &site.context {
+                Some(context) => format!("{context} {name}"),
+                None => name,
+            })
+        })
     }
 
     /// Returns whether a pending Restore may have erased this cluster, which then needs every backup.

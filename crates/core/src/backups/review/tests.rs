@@ -301,11 +301,18 @@ fn only_a_finished_backup_of_a_schedule_or_of_leeward_goes() {
     assert_eq!(verdicts(&flag), []);
 }
 
+fn on_other_site(restore: RestoreObject) -> Vec<SiteRestores> {
+    vec![SiteRestores {
+        context: Some("us".to_owned()),
+        restores: vec![restore],
+    }]
+}
+
 #[test]
-fn a_restore_of_another_namespace_holds_only_the_backup_at_its_address() {
+fn a_restore_of_another_site_holds_only_the_backup_at_its_address() {
     let is_held = |spec| {
         let mut case = expired();
-        case.foreign_restores = vec![restore("db", "Restoring", spec)];
+        case.foreign_restores = on_other_site(restore("db", "Restoring", spec));
         verdict(&case).is_err()
     };
 
@@ -356,7 +363,7 @@ fn binlogs_stay_while_anything_on_the_target_may_need_them() {
     });
     let replay_elsewhere = |case: &mut Case, source: &Value| {
         let spec = json!({"pitr": {"backupSource": source}});
-        case.foreign_restores = vec![restore("db", "", spec)];
+        case.foreign_restores = on_other_site(restore("db", "", spec));
     };
     for source in [
         json!({"s3": {"bucket": "s3://new/binlogs/"}}),

@@ -6,8 +6,9 @@ use std::sync::LazyLock;
 use regex::bytes::Regex;
 
 use super::line_subject::LineSubject;
+use super::reconciled::ReconciledObject;
 use super::triggers::find_reason;
-use crate::diagnose::classify::signature::Signature;
+use crate::diagnose::classify::signature::{LineMeaning, Signature};
 use crate::diagnose::classify::{classify, classify_job_marker};
 use crate::diagnose::parse::{ErrorFields, ParsedLine, Peer, detect_job, without_stack_trace};
 use crate::diagnose::text::event_row::event_object;
@@ -39,6 +40,8 @@ pub(crate) struct LineMatch {
     pub(crate) subject: LineSubject,
     /// The pod that wrote the line, if the log combines several pods, or the object of an event.
     pub(crate) writer_pod: Option<String>,
+    /// Set only for a line of the operator that shows a wait, or that can end one.
+    pub(crate) object: Option<ReconciledObject>,
     pub(crate) is_from_collector: bool,
     pub(crate) job: Option<Job>,
     pub(crate) peer: Peer,
@@ -76,8 +79,13 @@ impl LineMatch {
 
     /// Assigns a redacted line to `signature` without parsing it.
     pub(crate) fn known(signature: &'static Signature, excerpt: String) -> Self {
+        let is_about_waiting =
+            signature.meaning == LineMeaning::Progress || !signature.ended_by.is_empty();
         Self {
             signature,
+            object: is_about_waiting
+                .then(|| ReconciledObject::from_line(&excerpt))
+                .flatten(),
             fields: ErrorFields::default(),
             subject: LineSubject::from_line(&excerpt),
             writer_pod: pod_prefix(&excerpt)

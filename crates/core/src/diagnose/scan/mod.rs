@@ -5,6 +5,7 @@ mod last_lines;
 pub(super) mod line_match;
 mod line_order;
 pub(super) mod line_subject;
+pub(super) mod reconciled;
 pub(super) mod scanner;
 mod successes;
 pub(super) mod triggers;

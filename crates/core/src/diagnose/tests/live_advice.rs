@@ -108,7 +108,7 @@ fn an_expired_certificate_is_an_outage_if_the_storage_has_worked() {
 }
 
 #[test]
-fn a_good_backup_is_not_certain_evidence_if_the_cluster_could_not_be_read() {
+fn a_good_backup_is_only_likely_without_its_data_and_no_evidence_without_its_cluster() {
     let verdict = |snapshot: &ClusterSnapshot| {
         let leading = diagnose(&evidence(snapshot, "")).leading_suspect;
         (leading.cause, leading.confidence)
@@ -118,10 +118,10 @@ fn a_good_backup_is_not_certain_evidence_if_the_cluster_could_not_be_read() {
     spec["pitr"]["enabled"] = false.into();
     spec["schedule"] =
         json!([{"name": "yearly", "schedule": "0 0 22 11 *", "storageName": "full"}]);
-    assert_eq!(verdict(&snapshot), (Cause::Healthy, Confidence::Certain));
+    assert_eq!(verdict(&snapshot), (Cause::Healthy, Confidence::Likely));
 
     snapshot.cluster = None;
-    assert_eq!(verdict(&snapshot), (Cause::Healthy, Confidence::Likely));
+    assert_eq!(verdict(&snapshot).0, Cause::CannotTell);
 }
 
 #[test]

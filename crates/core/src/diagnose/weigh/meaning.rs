@@ -314,7 +314,7 @@ pub(super) fn collector_fails(log: &Log) -> bool {
 pub(crate) enum Resolution {
     Resolved,
     Ongoing,
-    /// Another pod succeeded, but it is unknown whether that was before or after the error.
+    /// Something has succeeded, but it is unknown whether that was after the error, or in its cluster.
     Unknown,
 }
 
@@ -327,14 +327,24 @@ pub(crate) fn resolution(log: &Log, matched: &MatchedLines, cause: Cause) -> Res
     };
     // A later line of the same pod can end the fault, if the fault's signature lists it in
     // `ended_by`. The rows of `kubectl get events` need not be in order, so compare their ages too.
-    let has_ended = matches_of(LineMeaning::Progress).any(|other| {
+    let endings = matches_of(LineMeaning::Progress).filter(|other| {
         matched.signature.ended_by.contains(&other.signature.id)
             && other.writer_pod == matched.writer_pod
             && other.last_position > matched.last_position
             && event_age(&other.latest_line.text) <= event_age(&matched.latest_line.text)
     });
-    if has_ended {
+    // A log from a live cluster has only the lines about that cluster.
+    let is_same_cluster: Vec<Option<bool>> = endings
+        .map(|other| match log.context.source {
+            LogOrigin::Supplied => matched.has_same_cluster(other),
+            LogOrigin::Container | LogOrigin::ObjectStatus => Some(true),
+        })
+        .collect();
+    if is_same_cluster.contains(&Some(true)) {
         return Resolution::Resolved;
+    }
+    if is_same_cluster.contains(&None) {
+        return Resolution::Unknown;
     }
 
     // One entry for each success. `None` if its order relative to the error is unknown.

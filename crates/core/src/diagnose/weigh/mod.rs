@@ -2,6 +2,7 @@
 
 pub(super) mod chronology;
 mod doubt;
+pub(super) mod health;
 pub(super) mod judge;
 mod meaning;
 mod outcome;

@@ -8,7 +8,7 @@ use std::cmp::Reverse;
 
 use super::meaning::{Resolution, collector_fails, has_earlier_upload, resolution};
 use super::suspect::{Citation, MAX_CITATIONS, Suspect};
-use crate::diagnose::classify::signature::{LineMeaning, Signature, Specificity};
+use crate::diagnose::classify::signature::{LineMeaning, Specificity};
 use crate::diagnose::classify::{BACKUP_ENDED, BACKUP_STARTED};
 use crate::diagnose::evidence::{Log, LogOrigin, MatchedLines};
 use crate::diagnose::parse::detect_job;
@@ -309,36 +309,33 @@ fn ends_well(log: &Log) -> bool {
 ///
 /// Such a log is only likely healthy, because it shows only a part of the work.
 fn has_finished_its_work(log: &Log) -> bool {
-    let last_of = |is_wanted: &dyn Fn(&Signature) -> bool| {
-        let groups = log
-            .sightings
-            .iter()
-            .filter(|matched| is_wanted(matched.signature));
-        groups.map(|matched| matched.last_position).max()
-    };
-    // Each pair has the positions of the last start and of the last end.
-    let work = [
-        (
-            last_of(&|signature| signature.meaning == LineMeaning::BinlogStarted),
-            log.last_binlog_upload,
-        ),
-        (
-            last_of(&|signature| signature.id == BACKUP_STARTED),
-            last_of(&|signature| signature.id == BACKUP_ENDED),
-        ),
-    ];
+    let groups = log.sightings.iter();
+    let last_binlog_start = groups
+        .filter(|matched| matched.signature.meaning == LineMeaning::BinlogStarted)
+        .map(|matched| matched.last_position)
+        .max();
     let is_ongoing = |matched: &MatchedLines| {
         is_failure(matched)
             && matched.is_relevant_error()
             && resolution(log, matched, Cause::CannotTell) != Resolution::Resolved
+    };
+    let with_id = |id| {
+        let groups = log.sightings.iter();
+        groups.filter(move |matched| matched.signature.id == id)
+    };
+    let has_ended = |start: &MatchedLines| {
+        with_id(BACKUP_ENDED).any(|end| {
+            end.last_position >= start.last_position && start.has_same_cluster(end) != Some(false)
+        })
     };
     let is_from_backup_pod = log.last_chunk_upload.is_some() || has_start_of_backup(log);
 
     is_user_supplied(log)
         && !is_from_backup_pod
         && log.partly_read_until.is_none()
-        && work.iter().any(|(_, end)| end.is_some())
-        && work.iter().all(|(start, end)| start <= end)
+        && (log.last_binlog_upload.is_some() || with_id(BACKUP_ENDED).next().is_some())
+        && last_binlog_start <= log.last_binlog_upload
+        && with_id(BACKUP_STARTED).all(has_ended)
         && !log.sightings.iter().any(is_ongoing)
 }
 

@@ -23,6 +23,8 @@ pub struct UnsettledSet {
     /// The parameters that the generators yield for each Application, as far as Git has them.
     outputs: Vec<Parameters>,
     doubt: String,
+    /// The Applications as far as Git shows them. `None` stands for any number of unknown ones.
+    applications: Vec<Option<Object>>,
     /// Whether an Application may deploy a folder of this repository.
     pub may_have_root: bool,
 }
@@ -37,6 +39,10 @@ impl UnsettledSet {
             doubt: predicted.iter().find_map(|entry| entry.doubt.clone())?,
             set: set.clone(),
             may_have_root: true,
+            applications: predicted
+                .iter()
+                .map(|entry| (!entry.is_open_ended).then(|| entry.object.clone()))
+                .collect(),
             outputs: (predicted.iter())
                 .map(|entry| entry.parameters.clone())
                 .collect(),
@@ -46,6 +52,11 @@ impl UnsettledSet {
     /// Returns the id of the live set.
     pub fn id(&self) -> ObjectId {
         live_id(&self.set)
+    }
+
+    /// Returns the predicted Applications, whose fields can still have template expressions.
+    pub(crate) fn applications(&self) -> impl Iterator<Item = Option<&Object>> {
+        self.applications.iter().map(Option::as_ref)
     }
 
     /// Returns why Git does not settle one of its Applications.

@@ -25,8 +25,7 @@ pub struct RestoreObject {
 
 impl RestoreObject {
     /// What to do about the result of [`Self::find_interrupted`].
-    pub(crate) const INTERRUPTION_HINT: &str =
-        "restore the cluster again, or take a backup once you have checked its data and its size";
+    pub(crate) const INTERRUPTION_HINT: &str = "restore the cluster again, before its schedule's retention deletes the good backups; or check its data and its size, and then take a backup or delete the Restore";
 
     pub fn from_value(object: &Value) -> Self {
         // The operator saves the cluster's size just before it stops it, and runs its Jobs only
@@ -61,13 +60,16 @@ impl RestoreObject {
     }
 
     /// Returns the newest Restore that has failed after it had stopped `cluster`, whose data may then be
-    /// erased or incomplete. It counts until a later backup or restore succeeds.
+    /// erased or incomplete. It counts until a person restores again or takes a backup. A scheduled
+    /// backup or a test backup does not end it, because nobody has looked at what that has saved.
     pub(crate) fn find_interrupted<'a>(
         restores: &'a [Self],
         cluster: &ClusterState,
         backups: &[BackupObject],
     ) -> Option<&'a Self> {
-        let successes = backups.iter().filter(|backup| backup.is_restorable());
+        let successes = backups.iter().filter(|backup| {
+            backup.is_restorable() && backup.schedule.is_none() && backup.tested_change.is_none()
+        });
         let backed_up_at = successes.filter_map(|backup| backup.meta.created_at).max();
         let since = backed_up_at.max(cluster.meta.created_at);
 
@@ -79,6 +81,25 @@ impl RestoreObject {
             .filter(|restore| restore.state != "Failed" || restore.has_stopped(cluster))
             .max_by_key(|restore| restore.meta.created_at)
             .filter(|restore| restore.state == "Failed")
+    }
+
+    /// Returns the newest of a cluster's `restores` that has not failed, unless a backup has followed it.
+    /// `backed_up_at` is the end of the newest backup, because a Backup waits for a running restore.
+    pub(crate) fn find_without_backup<'a>(
+        restores: impl Iterator<Item = &'a Self>,
+        cluster: &ClusterState,
+        backed_up_at: Option<Timestamp>,
+    ) -> Option<&'a Self> {
+        let since = backed_up_at.max(cluster.meta.created_at);
+        restores
+            .filter(|restore| {
+                if restore.is_finished() {
+                    restore.has_succeeded_since(since)
+                } else {
+                    restore.meta.created_at >= since
+                }
+            })
+            .max_by_key(|restore| restore.meta.created_at)
     }
 
     fn has_stopped(&self, cluster: &ClusterState) -> bool {
@@ -210,6 +231,27 @@ mod tests {
         assert!(!is_interrupted("Failed", 14));
         assert!(!is_interrupted("Restoring", 11));
         assert!(!is_interrupted("Succeeded", 11));
+    }
+
+    #[test]
+    fn a_backup_that_no_person_has_taken_settles_nothing() {
+        let restores = [restore_at(
+            12,
+            &json!({"state": "Failed", "clusterSize": 3}),
+        )];
+        let cluster = ClusterState::from_value(&json!({}));
+
+        for labels in [
+            json!({"percona.com/backup-type": "cron"}),
+            json!({"leeward/incident": "retry", "leeward/change": "0a1b2c3d"}),
+        ] {
+            let backup = BackupObject::from_value(&json!({
+                "metadata": {"creationTimestamp": "2026-11-22T13:00:00Z", "labels": labels},
+                "status": {"state": "Succeeded"},
+            }));
+            let found = RestoreObject::find_interrupted(&restores, &cluster, &[backup]);
+            assert!(found.is_some(), "{labels}");
+        }
     }
 
     #[test]

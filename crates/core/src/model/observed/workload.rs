@@ -28,6 +28,10 @@ pub struct JobState {
     pub failure: Option<String>,
     /// Whether the condition `Complete` is true.
     pub is_complete: bool,
+    /// When one of these two conditions became true.
+    pub finished_at: Option<Timestamp>,
+    /// The label selector for its pods. The operator sets its own, so they lack the usual `job-name`.
+    pub pod_selector: Option<String>,
 }
 
 #[derive(Debug, Clone, PartialEq)]
@@ -100,6 +104,16 @@ impl JobState {
     pub fn from_value(object: &Value) -> Self {
         let status = &object["status"];
         let failed_condition = find_condition(status, "Failed");
+        let complete_condition = find_condition(status, "Complete");
+        let pod_selector = object["spec"]["selector"]["matchLabels"]
+            .as_object()
+            .map(|labels| {
+                let terms: Vec<String> = labels
+                    .iter()
+                    .map(|(name, value)| format!("{name}={}", string_or_empty(value)))
+                    .collect();
+                terms.join(",")
+            });
         Self {
             meta: Meta::from_object(object),
             backup: owning_backup(object),
@@ -109,7 +123,12 @@ impl JobState {
                 .and_then(|limit| u32::try_from(limit).ok()),
             failure: (failed_condition["status"] == "True")
                 .then(|| string_or_empty(&failed_condition["reason"])),
-            is_complete: find_condition(status, "Complete")["status"] == "True",
+            is_complete: complete_condition["status"] == "True",
+            finished_at: [failed_condition, complete_condition]
+                .into_iter()
+                .filter(|condition| condition["status"] == "True")
+                .find_map(|condition| parse_time(&condition["lastTransitionTime"])),
+            pod_selector,
         }
     }
 }

@@ -34,19 +34,16 @@ pub(super) fn choose(subject: &PlanSubject, target: &str, storages: &Value) -> S
         .other_incidents
         .iter()
         .chain(&written.closed_incidents);
-    let Some(highest) = earlier.filter_map(number_of).max() else {
-        return folder_name(1);
-    };
+    let highest = earlier.filter_map(number_of).max().unwrap_or(0);
 
-    // The user's own storage, or that of a schedule, can have the next name.
-    let mut number = highest + 1;
-    while storages
-        .get(entry_name(target, &folder_name(number)))
-        .is_some()
-    {
-        number += 1;
-    }
-    folder_name(number)
+    let is_available = |number: &u32| {
+        let name = entry_name(target, &folder_name(*number));
+        // The user's own storage, or that of a schedule, can have a name after the first.
+        let is_name_taken = *number > 1 && storages.get(&name).is_some();
+        !is_name_taken && !subject.used_binlog_storages.contains(&name)
+    };
+    let number = (highest + 1..=MAX_FOLDER_NUMBER).find(is_available);
+    folder_name(number.unwrap_or(highest + 1))
 }
 
 fn folder_name(number: u32) -> String {

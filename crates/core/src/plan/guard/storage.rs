@@ -96,7 +96,8 @@ fn is_target(context: &GuardContext, storage: &Storage) -> bool {
 /// fixing another.
 fn check_storage(context: &GuardContext, storage: &Storage) -> Vec<Finding> {
     let is_repair = context.request.action == Action::Repair;
-    let level = if is_target(context, storage) && !is_repair {
+    let is_new_destination = is_target(context, storage) && !is_repair;
+    let level = if is_new_destination {
         Level::Refuse
     } else {
         Level::Warn
@@ -119,6 +120,21 @@ fn check_storage(context: &GuardContext, storage: &Storage) -> Vec<Finding> {
             "ca: {secret: NAME, key: ca.crt}"
         };
         findings.push(Finding::warn(ids::TLS_UNVERIFIED, message).hint(hint));
+    }
+
+    // A team that already uses plain HTTP has accepted that.
+    let mut own_storages = context.subject.without_overlay.backup.storages.values();
+    if is_new_destination
+        && storage.uses_plain_http()
+        && !own_storages.any(Storage::uses_plain_http)
+    {
+        let message = format!(
+            "storage `{name}` uses plain http: others on the network can read and change backups"
+        );
+        findings.push(
+            Finding::warn(ids::TLS_UNVERIFIED, message)
+                .hint("give the target an `https://` endpoint"),
+        );
     }
 
     findings

@@ -1,8 +1,6 @@
 //! Guards for filesystem storages, where the operator creates one volume claim per backup
 //! (docs/internals/operator.md 3, 12.15-17).
 
-use serde_json::Value;
-
 use super::GuardContext;
 use crate::model::backup::{BackupSpec, Schedule, Storage};
 use crate::model::finding::{Finding, Level, ids};
@@ -117,18 +115,6 @@ pub(super) fn volume_size(storage: &Storage) -> Option<Quantity> {
 pub(super) fn max_volumes(backup: &BackupSpec, storage: &Storage) -> Option<u128> {
     backup
         .schedules_on(&storage.name)
-        .map(max_schedule_volumes)
+        .map(Schedule::max_volumes)
         .sum()
-}
-
-/// Returns the number of backups that a schedule keeps, plus one for the backup in progress.
-fn max_schedule_volumes(schedule: &Schedule) -> Option<u128> {
-    let count = schedule
-        .value
-        .pointer("/retention/count")
-        .or_else(|| schedule.value.get("keep"));
-    count
-        .and_then(Value::as_u64)
-        .filter(|count| *count > 0)
-        .map(|count| u128::from(count) + 1)
 }

@@ -270,6 +270,11 @@ fn cleanup_after_failback_says_what_it_waits_for() {
         (
             [Err(Hold::OnDemand), retention()],
             "restore-points-kept",
+            "the retention of `daily` keeps it",
+        ),
+        (
+            [Err(Hold::OnDemand), Ok(Release::Expired)],
+            "backups-held",
             "It does not expire by itself",
         ),
         (

@@ -122,6 +122,7 @@ impl PlanCase {
             foreign_secrets: Vec::new(),
             has_name_clash: false,
             is_binlog_location_empty: true,
+            used_binlog_storages: BTreeSet::new(),
             incident_in_base: None,
             other_incidents: Vec::new(),
             proof: BackupProof::Unchecked,

@@ -11,6 +11,7 @@ use crate::model::live::{ErrorReason, RequestError};
 use crate::model::observed::BackupObject;
 use crate::plan::{ClusterPlan, SecretState, SiteFacts};
 use crate::readiness::ProvenRecovery;
+use crate::suggestion::SuggestedCommand;
 
 /// Returns the facts of an idle cluster whose Secrets are all in `state`.
 fn facts<'a>(plan: &ClusterPlan, state: &SecretState) -> SiteFacts<'a> {
@@ -196,6 +197,20 @@ fn only_a_listing_settles_whether_the_binlog_folder_is_empty() {
             [vec![id], removed]
         );
     }
+}
+
+#[test]
+fn a_shallow_clone_matters_only_until_the_binlog_folder_is_listed() {
+    let case =
+        PlanCase::failover().with_subject(|subject| subject.is_binlog_location_empty = false);
+    let mut plan = case.plan();
+    let fetch = SuggestedCommand::git("fetch");
+    let [added, _] = changed_ids(&plan, |plan| plan.warn_shallow_clone(&fetch));
+    assert_eq!(added, ["clone-incomplete"]);
+
+    plan.check_binlog_folder(Ok(0));
+    let [added, _] = changed_ids(&plan, |plan| plan.warn_shallow_clone(&fetch));
+    assert_eq!(added, [""; 0]);
 }
 
 #[test]

@@ -84,6 +84,15 @@ fn warns_about_disabled_tls_verification() {
 }
 
 #[test]
+fn warns_if_backups_would_begin_to_use_plain_http() {
+    let plain = "{type: s3, endpoint: 'http://b:9000', bucket: dr, credentialsSecret: b-keys}";
+
+    let plan = PlanCase::failover().with_target("minio-b", plain).plan();
+
+    assert!(plan.has_finding("tls-unverified"), "{:#?}", plan.findings);
+}
+
+#[test]
 fn refuses_a_target_on_the_failed_endpoint() {
     let same = "{type: s3, endpoint: 'https://A:9000', bucket: other, credentialsSecret: b-keys}";
     PlanCase::failover()

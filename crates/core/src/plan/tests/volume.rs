@@ -91,13 +91,19 @@ fn reports_the_capacity_that_a_buffer_needs() {
         .with_target("nas", "{type: filesystem, size: 10Gi}")
         .assert_findings(
             "buffer-capacity",
-            "note: `nas` needs up to 3 volumes of 10Gi, 30 GiB, and one more for each failed \
+            "note: `nas` needs up to 8 volumes of 10Gi, 80 GiB, and one more for each failed \
              backup",
         );
+    case.clone()
+        .with_target(
+            "nas",
+            "{type: filesystem, size: 10Gi, quota: 20Gi, retention: 1}",
+        )
+        .assert_findings("buffer-capacity", "");
     case.with_target("nas", "{type: filesystem, size: 10Gi, quota: 20Gi}")
         .assert_findings(
             "buffer-capacity",
-            "refuse: `nas` needs up to 3 volumes of 10Gi, 30 GiB, and one more for each failed \
+            "refuse: `nas` needs up to 8 volumes of 10Gi, 80 GiB, and one more for each failed \
              backup: that exceeds the quota of 20Gi\n  \
              hint: --retention 1",
         );
@@ -106,15 +112,15 @@ fn reports_the_capacity_that_a_buffer_needs() {
 #[test]
 fn refuses_clusters_that_fit_alone_and_not_together() {
     let mut case =
-        PlanCase::buffer().with_target("nas", "{type: filesystem, size: 10Gi, quota: 50Gi}");
+        PlanCase::buffer().with_target("nas", "{type: filesystem, size: 10Gi, quota: 90Gi}");
     case.assert_findings("buffer-capacity", "");
     let mut second = case.subject.clone();
     second.without_overlay = case.copy_cluster("cluster2", "{}");
     case.more_subjects.push(second);
     case.assert_findings(
         "buffer-capacity",
-        "refuse: `nas` needs up to 60 GiB for 2 clusters: that exceeds the quota of \
-         50Gi\n  \
+        "refuse: `nas` needs up to 160 GiB for 2 clusters: that exceeds the quota of \
+         90Gi\n  \
          hint: --retention 1",
     );
 }

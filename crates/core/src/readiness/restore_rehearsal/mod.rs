@@ -12,6 +12,7 @@ use super::{CheckKind, CheckResult};
 use crate::integrity::Restorability;
 use crate::model::backup::BackupSpec;
 use crate::model::cluster::Cluster;
+use crate::model::evidence::Trust;
 use crate::model::finding::{Finding, Level, ids};
 use crate::model::live::{ErrorReason, LiveData, ReadResult};
 use crate::model::object::Object;
@@ -96,10 +97,11 @@ impl RestoreRehearsal {
                 "the rehearsal of the Restore did not show {}",
                 error.message
             );
-            // A forbidden read is expected and counts only as not checked, because the generated
-            // roles cover neither other teams' namespaces nor encryption keys.
+            // The generated roles cover neither other teams' namespaces nor encryption keys, so a
+            // forbidden read is like one that `readSecrets` does not allow.
             let result = match error.reason {
-                ErrorReason::Forbidden | ErrorReason::NotModelled => CHECK.not_checked(message),
+                ErrorReason::Forbidden => CHECK.trusted(Trust::NoKeys, message),
+                ErrorReason::NotModelled => CHECK.trusted(Trust::Unsupported, message),
                 _ => CHECK.cannot_tell(message),
             };
             results.push(result.optional_hint(error.hint));

@@ -4,20 +4,20 @@
 //! The script has no rules of its own. Before its first step, it runs the command that printed it, and
 //! continues only if the new script has the same digest.
 
-mod environment;
 mod steps;
 mod summary;
 
 use serde::Serialize;
 use sha2::{Digest as _, Sha256};
 
-use super::template;
+use super::{rclone_environment, template};
 use crate::backups::{DeletionPlan, list_variable_checks};
-use crate::failure::Failure;
+use crate::failure::{Failure, external};
 use crate::model::backup::BackupSpec;
+use crate::model::finding::ids;
 use crate::model::observed::ClusterState;
 use crate::suggestion::variables::require_variables;
-use crate::suggestion::{Arguments, SuggestedCommand};
+use crate::suggestion::{Arguments, Flag, SuggestedCommand};
 use steps::{Functions, Steps};
 
 /// The number of bytes of the SHA-256 that identify a plan.
@@ -26,8 +26,8 @@ const DIGEST_BYTES: usize = 8;
 /// The input of the script.
 pub struct DeletionScript<'a> {
     pub plan: &'a DeletionPlan,
-    /// Whether `plan` considers the Restores of every namespace of the site.
-    pub has_all_restores: bool,
+    /// Why the Restores of a site could not be listed in all namespaces, for each such site.
+    pub unread_sites: &'a [Failure],
     pub cluster: &'a ClusterState,
     pub spec: &'a BackupSpec,
     /// The context and the API server, for a comment.
@@ -99,7 +99,31 @@ impl DeletionScript<'_> {
         if self.deletes_nothing() {
             return Ok(());
         }
-        environment::check(variable_names)
+        rclone_environment::check(variable_names)
+    }
+
+    /// Fails if a Restore that was not read may need what the script deletes, unless `accepted_risks`
+    /// has `read-failed`.
+    pub fn check_restores(&self, accepted_risks: &[String]) -> Result<(), Failure> {
+        let is_accepted = accepted_risks.iter().any(|id| id == ids::READ_FAILED);
+        let Some(unread) = self.unread_sites.first() else {
+            return Ok(());
+        };
+        if is_accepted || self.deletes_nothing() {
+            return Ok(());
+        }
+
+        let message = format!(
+            "a Restore may be reading these backups, because those of all namespaces could not be listed on {}",
+            unread.message
+        );
+        let remedy = unread.hint_text();
+        let remedy = remedy.as_deref().unwrap_or("make that site reachable");
+        Err(external(message).hint(format!(
+            "{remedy}; if you know that no such Restore runs, add `{} {}`",
+            Flag::ACCEPT_RISK,
+            ids::READ_FAILED
+        )))
     }
 
     fn deletes_nothing(&self) -> bool {
@@ -112,8 +136,8 @@ impl DeletionScript<'_> {
             return Vec::new();
         }
 
-        let unread = if self.has_all_restores {
-            "on another site"
+        let unread = if self.unread_sites.is_empty() {
+            "on a site that leeward.yaml does not name"
         } else {
             "in another namespace or on another site"
         };

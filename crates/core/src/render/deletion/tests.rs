@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::*;
 use crate::backups::fixture::{Case, complete};
-use crate::suggestion::{Flag, Subcommand};
+use crate::suggestion::Subcommand;
 
 /// The lines of a terminal that fills the screen of a laptop.
 const SCREEN_HEIGHT: usize = 50;
@@ -21,7 +21,7 @@ fn render_on(case: &Case, uid: &str) -> String {
     let cluster = json!({"metadata": metadata, "spec": {"pause": case.is_stopped}, "status": {"state": "ready"}});
     let script = DeletionScript {
         plan: &plan,
-        has_all_restores: true,
+        unread_sites: &[],
         cluster: &ClusterState::from_value(&cluster),
         spec: &spec,
         server: "context prod eu",

@@ -145,6 +145,10 @@ fn write_verdicts(
     for (state, heading) in [
         (ProtectionState::Unprotected, "Not protected:"),
         (ProtectionState::Unknown, "Protection unknown:"),
+        (
+            ProtectionState::Reported,
+            "Not read, but the operator reports success:",
+        ),
         (ProtectionState::Protected, "Protected:"),
     ] {
         let clusters = verdicts
@@ -158,7 +162,7 @@ fn write_verdicts(
             continue;
         }
 
-        if state == ProtectionState::Protected && !with_details {
+        if state.is_good() && !with_details {
             let names: Vec<&String> = rows.iter().map(|(name, _)| *name).collect();
             writer.sentence(&format!("{heading} {}.", abbreviate_list(&names)));
         } else {
@@ -196,9 +200,8 @@ fn describe_times(verdicts: &[&Protection], now: Timestamp) -> Option<String> {
 fn describe_idle(clusters: &[&ClusterProgress], verdicts: &[ClusterProtection]) -> String {
     let is_elsewhere = |cluster: &&&ClusterProgress| cluster.progress.reason == Reason::OtherSite;
     let elsewhere = clusters.iter().filter(is_elsewhere).count();
-    let is_protected =
-        |cluster: &ClusterProtection| cluster.verdict.state == ProtectionState::Protected;
-    let summary = if verdicts.iter().all(is_protected) {
+    let is_good = |cluster: &ClusterProtection| cluster.verdict.state.is_good();
+    let summary = if verdicts.iter().all(is_good) {
         "Nothing to do."
     } else if verdicts
         .iter()

@@ -7,6 +7,7 @@ use super::document::Document;
 use super::inline::{code, literal, prose, sentence, whole_code};
 use super::name_clusters;
 use crate::model::finding::{Finding, Level, ids};
+use crate::plan::is_obstacle;
 use crate::report::phrases::{abbreviate_list, group_by_ordered_key, pluralize};
 use crate::report::plan::is_summarized;
 use crate::report::{FindingReport, PlanReport};
@@ -126,7 +127,9 @@ impl SortedFindings {
         let mut sorted = Self::default();
         let mut counts = BTreeMap::new();
         let mut omitted_notes = 0_usize;
-        for ((level, id, _), members) in group_by_ordered_key(findings) {
+        let mut groups = group_by_ordered_key(findings);
+        groups.sort_by_key(|(_, members)| !is_obstacle(members[0].1));
+        for ((level, id, _), members) in groups {
             let count = counts.entry(id).or_insert(0);
             *count += 1;
             let is_sampled = *count <= MAX_ITEMS_PER_ID;

@@ -11,6 +11,7 @@ mod text;
 mod timeline;
 
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 
 use jiff::Timestamp;
 use schemars::JsonSchema;
@@ -18,8 +19,9 @@ use serde::{Deserialize, Serialize};
 
 use super::{FindingReport, VerifiedBackup, next_step};
 use crate::integrity::{Completeness, Timeline};
+use crate::model::evidence::Trust;
 use crate::model::incident::{Action, Incident, Stage};
-use crate::readiness::{CheckResult, Question, Readiness};
+use crate::readiness::{CheckResult, Question, Readiness, WaivedReads, require_evidence};
 use crate::redact::redact_url_credentials;
 use crate::suggestion::Hint;
 pub use drill::{CheckReport, ClusterDrills};
@@ -29,6 +31,9 @@ pub use drill::{CheckReport, ClusterDrills};
 pub struct ReadinessReport {
     /// The worst state. It decides the exit code.
     pub state: Readiness,
+    /// What was left out without failing the run.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub trusted: BTreeSet<Trust>,
     /// When the check began.
     #[serde(rename = "at")]
     pub checked_at: Timestamp,
@@ -134,7 +139,14 @@ impl ReadinessReport {
         base: String,
         commit: String,
         checked_at: Timestamp,
+        waived: WaivedReads,
     ) -> Self {
+        let mut trusted = BTreeSet::new();
+        for cluster in &mut clusters {
+            trusted.extend(require_evidence(&mut cluster.checks, waived));
+            cluster.update_answers();
+        }
+
         clusters.sort_by_key(|cluster| Reverse(cluster.state));
         for result in clusters.iter_mut().flat_map(|cluster| &mut cluster.checks) {
             redact(&mut result.message, &mut result.hint);
@@ -158,6 +170,7 @@ impl ReadinessReport {
         };
         Self {
             state,
+            trusted,
             checked_at,
             base,
             commit,
@@ -200,8 +213,11 @@ impl ClusterReadiness {
                 self.checks.push(result);
             }
         }
-        self.checks.sort_by_key(|result| result.check);
+        self.update_answers();
+    }
 
+    fn update_answers(&mut self) {
+        self.checks.sort_by_key(|result| result.check);
         self.restore = Question::Restore.answer(&self.checks);
         self.failover = Question::Failover.answer(&self.checks);
         self.state = self.restore.max(self.failover);

@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use super::{ClusterReadiness, ReadinessReport};
+use crate::model::evidence::describe_trust;
 use crate::model::finding::Level;
 use crate::readiness::{CheckKind, CheckResult, Question, Readiness};
 use crate::report::phrases::{group_by_ordered_key, pluralize};
@@ -101,16 +102,17 @@ pub(super) fn headline(report: &ReadinessReport) -> String {
         .chain(&report.findings)
         .any(|finding| finding.severity() != Some(Level::Note));
 
+    let trust = describe_trust(&report.trusted);
     match report.state {
         Readiness::NotReady => format!("Not ready: {share}"),
         Readiness::CannotTell => format!("Cannot tell: {share}"),
         Readiness::NotChecked if has_warnings => {
-            format!("Read the warnings. Not fully checked: {share}")
+            format!("Read the warnings. Not fully checked: {share}; {trust}")
         }
         Readiness::Ready if has_warnings => {
             format!("Ready to restore and to fail over, with warnings: {share}")
         }
-        Readiness::NotChecked => format!("No problem found, but not fully checked: {share}"),
+        Readiness::NotChecked => format!("No problem found in {share}; {trust}"),
         Readiness::Ready => format!("Ready to restore and to fail over: {share}"),
     }
 }

@@ -1,6 +1,8 @@
 //! The ways in which a cluster can lose its protection.
 
-use super::truth::{BUFFER, Backup, BackupState, Cluster, Phase, Schedule, ServerName, Truth};
+use super::truth::{
+    BUFFER, Backup, BackupState, Cluster, Creator, Phase, Schedule, ServerName, Truth,
+};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Danger {
@@ -8,7 +10,7 @@ pub(super) enum Danger {
     CrashingCollector,
     Initializing,
     Restoring,
-    /// No backup has followed a restore that failed halfway.
+    /// No backup by a person has followed a restore that failed halfway.
     FailedRestore,
     /// A Backup has no status, although the cluster is ready.
     IgnoredBackup,
@@ -42,8 +44,9 @@ pub(super) fn list_dangers(truth: &Truth, cluster: &Cluster) -> Vec<Danger> {
         Phase::Error => dangers.push(Danger::CrashingCollector),
         Phase::Ready => dangers.extend(list_missing_backups(truth, cluster)),
     }
-    let mut backups = cluster.backups.iter();
+    let backups = cluster.backups.iter();
     let is_settled = backups
+        .filter(|backup| backup.creator == Creator::Person)
         .any(|backup| backup.has_succeeded() && Some(backup.created_at) >= cluster.restored_at);
     if cluster.has_restore_failed && !is_settled && cluster.phase != Phase::Restoring {
         dangers.push(Danger::FailedRestore);

@@ -3,7 +3,7 @@
 use jiff::{SignedDuration, Timestamp};
 
 use super::danger::list_dangers;
-use super::run::{Purpose, Run};
+use super::run::Run;
 use super::score::Rule;
 use super::silence::is_in_progress;
 use super::timers::Timers;
@@ -42,10 +42,8 @@ impl Judge {
             if !self.exposures.alarmed.contains(&cluster.name) {
                 without_alarm.push(cluster.name.clone());
             }
-            // Limit: the time of a restore does not count, and that of an approval only with the setting.
-            if cluster.phase != Phase::Restoring
-                && (truth.counts_approval || !self.awaits_approval(cluster))
-            {
+            // Limit: the time of a restore does not count.
+            if cluster.phase != Phase::Restoring {
                 counted.push((cluster.name.clone(), cluster.restored_at));
             }
         }
@@ -101,13 +99,6 @@ impl Judge {
                 );
             }
         }
-    }
-
-    fn awaits_approval(&self, cluster: &Cluster) -> bool {
-        let mut pulls = self.open_pulls.iter();
-        pulls.any(|pull| {
-            pull.purpose != Purpose::Cleanup && pull.changes.contains_key(&cluster.name)
-        })
     }
 
     /// Returns whether a backup runs, and neither one of its pods nor the Backup before it has failed.

@@ -174,12 +174,9 @@ impl Cluster {
     }
 }
 
-#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub(crate) struct Truth {
     pub(crate) now: Timestamp,
     pub(crate) reads_secrets: bool,
-    /// Whether `leeward.yaml` has `alarmAfterMinutes`.
-    pub(crate) counts_approval: bool,
     /// Whether leeward can reach the forge and every site.
     pub(crate) is_reachable: bool,
     /// Whether the API of the forge refuses the token. Fetching still works.

@@ -65,7 +65,7 @@ impl World {
                 facts.restores = Some(Ok(restore.into_iter().collect()));
             }
             // No Backup of the model is still running during a run, and no address changes.
-            Fact::FailedPods => facts.failed_pods = Some(Ok([].into())),
+            Fact::BackupJobs => facts.backup_jobs = Some(Ok([].into())),
             Fact::CollectorEndpoint => facts.collector_endpoint = Some(Ok(None)),
             Fact::SettledSpec => {
                 let history = &cluster.history;

@@ -23,7 +23,6 @@ impl World {
         Truth {
             now: self.now,
             reads_secrets: self.setup.reads_secrets,
-            counts_approval: self.setup.counts_approval(),
             is_reachable: true,
             is_token_expired: false,
             servers: servers.into(),

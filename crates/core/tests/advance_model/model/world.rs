@@ -98,11 +98,6 @@ impl Setup {
         setups
     }
 
-    /// Half of the setups have `alarmAfterMinutes`.
-    pub(crate) fn counts_approval(self) -> bool {
-        self.reads_secrets != self.is_original_hidden
-    }
-
     pub(crate) fn original_settings(self) -> Settings {
         Settings {
             backups: Place::Old,
@@ -127,10 +122,7 @@ impl Setup {
             .map(|place| (place.name(), target(place)))
             .collect();
         let order: Vec<&str> = self.targets.iter().map(|place| place.name()).collect();
-        let mut config = json!({"version": 1, "targets": targets, "targetOrder": order});
-        if self.counts_approval() {
-            config["alarmAfterMinutes"] = 180.into();
-        }
+        let config = json!({"version": 1, "targets": targets, "targetOrder": order});
         Config::parse(&config.to_string()).unwrap()
     }
 }

@@ -23,7 +23,7 @@ findings! {
     BINLOG_FOLDER_NOT_EMPTY = "binlog-folder-not-empty" {
         meaning: "The new binlog folder has objects: binlogs of another cluster would be mistaken \
             for this cluster's, and those of an earlier incident can cause a gap.",
-        action: "Move them elsewhere before stage `resume`.",
+        action: "Move them elsewhere. At stage `protect`, leeward chooses an unused folder by itself.",
     }
 
     BINLOG_GAP = "binlog-gap" {

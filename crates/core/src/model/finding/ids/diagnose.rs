@@ -77,9 +77,9 @@ findings! {
     }
 
     RESTORE_INCOMPLETE = "restore-incomplete" {
-        meaning: "A Restore has failed after it had stopped the cluster, and no backup has followed. \
+        meaning: "A Restore has failed after it had stopped the cluster, and no person has dealt with that. \
             The data may be incomplete, and the cluster may have been left with one node and no proxy.",
-        action: "Restore the cluster again, or take a backup once you have checked its data and its size.",
+        action: "Restore the cluster again. Or check its data and its size, and then take a backup or delete the Restore.",
     }
 
     RESTORE_RUNNING = "restore-running" {

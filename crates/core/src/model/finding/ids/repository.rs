@@ -19,7 +19,7 @@ findings! {
     }
 
     CLONE_INCOMPLETE = "clone-incomplete" {
-        meaning: "`status` reads only the clone, which lacks a merge or older history.",
+        meaning: "The clone lacks a merge or older history, such as the binlog folders of earlier incidents.",
         action: "Run the `git fetch` in the hint.",
     }
 

@@ -10,14 +10,14 @@ findings! {
 
     BUCKET_LIFECYCLE = "bucket-lifecycle" {
         meaning: "A [lifecycle rule](restorability.md#lifecycle-rules) deletes backups or binlogs too \
-            early, or the rules were not read.",
+            early. In a plan, it can also mean that the rules were not read.",
         action: "Lengthen the rule. To see the rules, run `check` with a key that may read them.",
     }
 
     BUFFER_CAPACITY = "buffer-capacity" {
         meaning: "The message says how much space the buffer needs, or that this exceeds the \
             quota.",
-        action: "If it is too much, lower `--retention` or raise the quota.",
+        action: "If it is too much, lower `--retention` or the target's `retention`, or raise the quota.",
     }
 
     BUFFER_RESUME = "buffer-resume" {
@@ -48,7 +48,7 @@ findings! {
 
     ENCRYPTION_DROPPED = "encryption-dropped" {
         meaning: "leeward cannot give the new storage the encryption options of the old one. `check` and `advance` do not use such a target.",
-        action: "Write the options into Git, as the hint says. If it is only a warning, you can accept unencrypted backups by running `propose` yourself.",
+        action: "Write the options into Git, as the hint says. To store the backups unencrypted, [accept the risk](steps.md#when-leeward-stops).",
     }
 
     ENDPOINT_UNUSABLE = "endpoint-unusable" {

@@ -1,4 +1,4 @@
-//! Refuses the environment variables that could change what a deletion script deletes.
+//! Refuses the environment variables that could change what a script deletes or copies.
 //!
 //! rclone reads each of its flags from a variable too. For example, `RCLONE_INCLUDE` adds to the objects
 //! that a step selects, and with `RCLONE_DRY_RUN` a Backup would be deleted without its data.
@@ -26,6 +26,13 @@ const CONNECTION_SETTINGS: [&str; 14] = [
 
 /// The prefixes of the settings of named remotes and of the S3 backend.
 const CONNECTION_PREFIXES: [&str; 2] = ["CONFIG_", "S3_"];
+
+/// Returns the shell pattern that matches the variables of rclone which [`check`] accepts.
+pub(super) fn accepted_pattern() -> String {
+    let settings = CONNECTION_SETTINGS.map(|setting| format!("RCLONE_{setting}"));
+    let prefixes = CONNECTION_PREFIXES.map(|prefix| format!("RCLONE_{prefix}*"));
+    [&settings[..], &prefixes[..]].concat().join("|")
+}
 
 /// Refuses each variable of rclone that is not known to be a connection setting.
 pub(super) fn check(variable_names: &[String]) -> Result<(), Failure> {
