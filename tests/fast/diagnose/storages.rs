@@ -5,7 +5,6 @@
 
 use serde_json::json;
 
-use crate::support::check::healthy_sites;
 use crate::support::exit_code::{EXTERNAL, FOUND, REFUSED, USAGE};
 use crate::support::http::{Request, Server, closed_port};
 use crate::support::kube_api::kubeconfig_for;
@@ -15,6 +14,7 @@ use crate::support::s3::{
     FakeS3, KEY_FILE, KEY_VARIABLES, dead_endpoint, is_signed, minio_header_error,
     repo_with_storages, s3_error, starts_with, storage_spec,
 };
+use crate::support::stored_sites::StoredSites;
 use crate::support::text::one_line;
 
 #[test]
@@ -155,13 +155,18 @@ fn a_storage_that_cannot_be_a_target_fails_the_command() {
 
 #[test]
 fn a_working_storage_is_no_evidence_if_the_api_server_rejects_every_request() {
-    let stored = healthy_sites();
+    let stored = StoredSites::start();
+    stored.sites.repo.write("../key.env", KEY_FILE);
     let site = stored.site("eu");
     site.api
         .server
         .intercept(|_| Some(failure(403, "Forbidden", "the account is locked")));
 
-    let run = stored.leeward(&["diagnose", "--cluster", "eu:shop/db"]);
+    let run = stored.leeward(&[
+        "diagnose",
+        "--cluster=eu:shop/db",
+        "--credentials=../key.env",
+    ]);
 
     assert!(
         run.code == EXTERNAL && run.stdout.starts_with("CannotTell"),

@@ -287,12 +287,12 @@ impl<'a> TwoSiteEnv<'a> {
         std::fs::write(self.account_kubeconfig(), kubeconfig.to_string()).unwrap();
     }
 
-    /// Returns a kubeconfig whose user administers the namespace on `eu`, and may read what deploys it.
-    /// The failing clusters of other tests are hidden from this user.
+    /// Returns a kubeconfig whose user administers the namespace on `eu`, and may read what deploys it
+    /// and all Restores. The failing clusters of other tests are hidden from this user.
     pub(super) fn grant_namespace_rights(&self) -> PathBuf {
         let namespace = &self.eu.pxc.namespace;
         let account = format!("--serviceaccount {namespace}:dba");
-        let resources = "kustomizations.kustomize.toolkit.fluxcd.io,gitrepositories.source.toolkit.fluxcd.io,storageclasses";
+        let resources = "kustomizations.kustomize.toolkit.fluxcd.io,gitrepositories.source.toolkit.fluxcd.io,storageclasses,perconaxtradbclusterrestores.pxc.percona.com";
         let token = self.run_script(&format!(
             "create() {{ kubectl --context eu -n {namespace} create \"$@\"; }}
              create serviceaccount dba >&2 &&

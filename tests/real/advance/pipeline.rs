@@ -131,9 +131,9 @@ impl Pipeline<'_> {
         let draft: Value = serde_yaml::from_str(&env.read_file("leeward.yaml")).unwrap();
         let config: Value = serde_json::from_str(&config).unwrap();
         let mut expected = config["clusters"].clone();
-        for entry in expected.as_object_mut().unwrap().values_mut() {
-            entry["targets"] = json!({"buffer": {"type": "filesystem", "size": "1G"}});
-        }
+        // The schedule of `eu` keeps every backup, so no buffer would be large enough.
+        expected[format!("us:{}/db", env.us.namespace)]["targets"] =
+            json!({"buffer": {"type": "filesystem", "size": "1G"}});
         assert_eq!(draft["clusters"], expected);
         assert!(!env.read_file("leeward.yaml").contains("chosen by its name"));
         env.run_script("rm leeward.yaml && git switch -q -c setup main");
