@@ -12,7 +12,7 @@ use leeward_core::integrity::{CheckedBackup, binlog_key_prefix};
 use leeward_core::model::backup::Storage;
 use leeward_core::model::cluster::ClusterId;
 use leeward_core::model::live::{ErrorReason, RequestError};
-use leeward_core::model::object::{PXC_GROUP, RESTORE_KIND};
+use leeward_core::model::object::{PXC_GROUP, PXC_KIND, RESTORE_KIND};
 use leeward_core::model::observed::RestoreObject;
 
 use super::integrity::BackupChecker;
@@ -67,12 +67,11 @@ impl<'a> DeletionReader<'a> {
         sites: &Sites,
         contexts: &[&str],
     ) -> Vec<Failure> {
-        let own = list_restores(self.client).map(|mut restores| {
-            restores.retain(|restore| restore.meta.namespace != self.cluster.namespace);
-            SiteRestores {
-                context: None,
-                restores,
-            }
+        let own = read_site(self.client, None).map(|mut site| {
+            let namespace = &self.cluster.namespace;
+            site.restores
+                .retain(|restore| restore.meta.namespace != *namespace);
+            site
         });
         let access = &self.cluster.access;
         let others = parallel::map(contexts, |context| {
@@ -82,8 +81,7 @@ impl<'a> DeletionReader<'a> {
                 ..access.clone()
             };
             let client = sites.connect(&access).map_err(|error| to_failure(&error))?;
-            let restores = list_restores(&client)?;
-            Ok(SiteRestores { context, restores })
+            read_site(&client, context)
         });
 
         let mut failures = Vec::new();
@@ -211,19 +209,32 @@ impl<'a> DeletionReader<'a> {
     }
 }
 
-/// Lists the Restores of all namespaces of a site.
-fn list_restores(client: &KubeClient) -> Result<Vec<RestoreObject>, Failure> {
-    let request = ListRequest {
-        namespace: None,
-        ..ListRequest::in_namespace(PXC_GROUP, "v1", RESTORE_KIND, "")
+/// Reads the Restores of all namespaces of a site, and the clusters whose storages they name.
+fn read_site(client: &KubeClient, context: Option<String>) -> Result<SiteRestores, Failure> {
+    let list = |kind| {
+        client.list(&ListRequest {
+            namespace: None,
+            ..ListRequest::in_namespace(PXC_GROUP, "v1", kind, "")
+        })
     };
-    match client.list(&request) {
-        Ok(objects) => Ok(objects.iter().map(RestoreObject::from_value).collect()),
+    let restores = match list(RESTORE_KIND) {
+        Ok(objects) => objects.iter().map(RestoreObject::from_value).collect(),
         // The site does not have the operator's CRDs.
-        Err(error) if error.reason == ErrorReason::Absent => Ok(Vec::new()),
+        Err(error) if error.reason == ErrorReason::Absent => Vec::new(),
         Err(error) => {
             let message = format!("{}: {}", client.describe(), error.message);
-            Err(external(message).optional_hint(error.hint))
+            return Err(external(message).optional_hint(error.hint));
         }
+    };
+
+    let mut site = SiteRestores {
+        context,
+        restores,
+        clusters: None,
+    };
+    if site.needs_clusters() {
+        // Without the clusters, such a Restore keeps all binlogs from being deleted.
+        site.clusters = list(PXC_KIND).ok();
     }
+    Ok(site)
 }

@@ -59,6 +59,38 @@ pub struct SiteRestores {
     /// The kubeconfig context, or `None` for the cluster's own site.
     pub context: Option<String>,
     pub restores: Vec<RestoreObject>,
+    /// The clusters of all namespaces, whose storages a Restore can name. `None` if they were not read.
+    pub clusters: Option<Vec<Value>>,
+}
+
+impl SiteRestores {
+    /// Returns whether a pending Restore names a storage of its cluster as the source of its binlogs.
+    pub fn needs_clusters(&self) -> bool {
+        RestoreObject::list_pending(&self.restores)
+            .any(|restore| restore.spec["pitr"]["backupSource"]["storageName"].is_string())
+    }
+
+    /// Returns whether `restore` may replay the binlogs in `bucket`, which includes their folder.
+    fn may_replay(&self, restore: &RestoreObject, bucket: &str) -> bool {
+        let pitr = &restore.spec["pitr"];
+        if pitr.is_null() {
+            return false;
+        }
+        let source = &pitr["backupSource"];
+        if !source["s3"]["bucket"].is_null() {
+            return is_same_address(&source["s3"]["bucket"], bucket);
+        }
+
+        let (Some(name), Some(clusters)) = (source["storageName"].as_str(), &self.clusters) else {
+            return true;
+        };
+        clusters.iter().any(|cluster| {
+            let storage = &cluster["spec"]["backup"]["storages"][name];
+            cluster["metadata"]["namespace"] == restore.meta.namespace.as_str()
+                && cluster["metadata"]["name"] == restore.cluster.as_str()
+                && is_same_address(&storage["s3"]["bucket"], bucket)
+        })
+    }
 }
 
 impl<'a> DeletionReview<'a> {
@@ -143,13 +175,9 @@ impl<'a> DeletionReview<'a> {
             return Some(format!("Restore `{}` may need them", restore.meta.name));
         }
 
-        // A `storageName` refers to the storages of another cluster, which were not read.
         let bucket = storage.value["s3"]["bucket"].as_str().unwrap_or_default();
-        let may_read_folder = |spec: &Value| {
-            let source = &spec["pitr"]["backupSource"]["s3"]["bucket"];
-            !spec["pitr"].is_null() && (source.is_null() || is_same_address(source, bucket))
-        };
-        if let Some(name) = self.find_foreign_restore(may_read_folder) {
+        if let Some(name) = self.find_foreign_restore(|site, other| site.may_replay(other, bucket))
+        {
             return Some(format!("Restore `{name}` may need them"));
         }
 
@@ -252,14 +280,17 @@ impl<'a> DeletionReview<'a> {
                 || self.has_stopped_cluster(restore)
         });
         own.map(|restore| restore.meta.name.clone())
-            .or_else(|| self.find_foreign_restore(has_address))
+            .or_else(|| self.find_foreign_restore(|_, restore| has_address(&restore.spec)))
     }
 
-    /// Names a pending Restore of another namespace or site whose `spec` matches.
-    fn find_foreign_restore(self, matches: impl Fn(&Value) -> bool) -> Option<String> {
+    /// Names a pending Restore of another namespace or site that `matches`.
+    fn find_foreign_restore(
+        self,
+        matches: impl Fn(&SiteRestores, &RestoreObject) -> bool,
+    ) -> Option<String> {
         self.foreign_restores.iter().find_map(|site| {
             let mut pending = RestoreObject::list_pending(&site.restores);
-            let meta = &pending.find(|restore| matches(&restore.spec))?.meta;
+            let meta = &pending.find(|restore| matches(site, restore))?.meta;
             let name = format!("{}/{}", meta.namespace, meta.name);
             Some(match &site.context {
                 Some(context) => format!("{context} {name}"),

@@ -305,6 +305,7 @@ fn on_other_site(restore: RestoreObject) -> Vec<SiteRestores> {
     vec![SiteRestores {
         context: Some("us".to_owned()),
         restores: vec![restore],
+        clusters: None,
     }]
 }
 
@@ -373,6 +374,19 @@ fn binlogs_stay_while_anything_on_the_target_may_need_them() {
     }
     let other_folder = json!({"s3": {"bucket": "new/other"}});
     assert_eq!(hold(&|case| replay_elsewhere(case, &other_folder)), None);
+
+    // A `storageName` stands for the storage of the Restore's own cluster.
+    let replay_storage = |case: &mut Case, bucket: &str| {
+        replay_elsewhere(case, &json!({"storageName": "logs"}));
+        let site = &mut case.foreign_restores[0];
+        site.clusters = Some(vec![json!({
+            "metadata": {"namespace": site.restores[0].meta.namespace, "name": "db"},
+            "spec": {"backup": {"storages": {"logs": {"s3": {"bucket": bucket}}}}},
+        })]);
+    };
+    assert_held("/r1`", &|case| replay_storage(case, "new/binlogs"));
+    assert_eq!(hold(&|case| replay_storage(case, "new/other")), None);
+
     assert_held("`old` uses that folder", &|case| {
         case.storages["old"]["s3"]["bucket"] = "new/binlogs".into();
     });
