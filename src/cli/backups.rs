@@ -52,6 +52,11 @@ pub(crate) struct BackupsArgs {
     #[arg(help_heading = "Backups")]
     pub(crate) read_secrets: bool,
 
+    /// Whether `leeward.yaml` or the variable forbids reading Secrets.
+    #[arg(skip)]
+    #[serde(skip)]
+    pub(crate) has_declined_secrets: bool,
+
     #[command(flatten)]
     #[serde(flatten)]
     pub(crate) verification: BackupVerificationArgs,

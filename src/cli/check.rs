@@ -47,7 +47,7 @@ pub(crate) struct CheckArgs {
     #[arg(skip)]
     pub(crate) has_contexts: bool,
 
-    /// Whether `leeward.yaml` or the variable says in so many words that no Secret may be read.
+    /// Whether `leeward.yaml` or the variable forbids reading Secrets.
     #[arg(skip)]
     pub(crate) has_declined_secrets: bool,
 }

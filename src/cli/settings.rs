@@ -67,6 +67,7 @@ impl CommandLine {
             CommandArgs::Withdraw(args) => args.forge = args.forge.or(forge),
             CommandArgs::Backups(args) => {
                 args.read_secrets |= reads_secrets && args.verification.url.is_none();
+                args.has_declined_secrets = is_decided && !args.read_secrets;
             }
             CommandArgs::Key(args) => {
                 if args.context.is_empty() {

@@ -43,7 +43,7 @@ pub(super) fn run(
         accepted_risks: args.accept_risk.clone(),
         endpoints: args.copy_endpoint.clone(),
         // Only a verified backup gets a Restore, and the copy script reads the same Secrets itself.
-        reads_secrets: args.read_secrets || args.copy_to.is_some(),
+        reads_secrets: args.read_secrets || (args.copy_to.is_some() && !args.has_declined_secrets),
         access: args.api_server.to_kube_options(timeout),
         repository: repository_options(args),
     };

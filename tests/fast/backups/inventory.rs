@@ -13,6 +13,7 @@ use crate::support::repo::{Run, TestRepo, env_var};
 use crate::support::s3::FakeS3;
 use crate::support::script::write_script;
 use crate::support::stored_backup::BackupFiles;
+use crate::support::stored_sites::StoredSites;
 
 /// A stub for kubectl and rclone. It appends its arguments to the file `$CALLS`, and prints the
 /// checksum of one file in the folder `$OBJECTS`, a Secret value, or the UID `$UID_SEEN`.
@@ -297,6 +298,17 @@ fn a_copy_of_a_backup_that_was_not_verified_gets_no_restore() {
         "{run:?}"
     );
     assert!(!folder.path().join("restores/pxc/c1/u-c1/d1.yaml").exists());
+
+    // Earlier releases wrote a manifest without a verification.
+    let leave_manifest =
+        "mkdir -p restores/pxc/c1/u-c1; echo 'kind: x' >restores/pxc/c1/u-c1/d1.yaml";
+    let script = format!("{leave_manifest}\n{}", printed.stdout);
+    let (run, _) = run_with_stubs(&repo, &script, &[("OBJECTS", "d1-full")]);
+
+    assert!(
+        run.code == FOUND && run.stderr.contains("do not rely on"),
+        "{run:?}"
+    );
 }
 
 #[test]
@@ -422,4 +434,34 @@ fn binlogs_that_are_not_copied_are_named() {
             "{run:?}"
         );
     }
+}
+
+#[test]
+fn a_copy_reads_no_secret_if_the_team_has_forbidden_that() {
+    let stored = StoredSites::failed_over();
+    let site = stored.site("eu");
+    site.add_backup("daily", "03:00", 100);
+    let count_secret_reads = || {
+        site.api.server.clear_requests();
+        stored
+            .leeward(&[
+                "backups",
+                "--cluster=eu:shop/db",
+                "--storage=new",
+                "--copy-to=old",
+            ])
+            .success();
+        let requests = site.api.server.requests();
+        requests
+            .iter()
+            .filter(|request| request.path.contains("/secrets/"))
+            .count()
+    };
+    assert_ne!(count_secret_reads(), 0);
+
+    stored
+        .sites
+        .edit("leeward.yaml", "targets:", "readSecrets: false\ntargets:");
+
+    assert_eq!(count_secret_reads(), 0);
 }
