@@ -115,7 +115,12 @@ fn server_key(request: &StorageProbe) -> String {
     let bucket_in_host = (location.style == AddressingStyle::Host).then_some(&location.bucket);
     format!(
         "{:?}",
-        (&location.endpoint, bucket_in_host, &location.trust)
+        (
+            &location.endpoint,
+            request.address,
+            bucket_in_host,
+            &location.trust
+        )
     )
 }
 
@@ -124,7 +129,10 @@ fn request_key(request: &StorageProbe) -> Vec<u8> {
     let origin = request.keys.as_ref().map(|keys| &keys.origin);
     let writes = request.test_object.is_some();
     let mut digest = Sha256::new();
-    digest.update(format!("{:?}", (&request.location, origin, writes)));
+    digest.update(format!(
+        "{:?}",
+        (&request.location, request.address, origin, writes)
+    ));
     if let Ok(keys) = &request.keys {
         for secret in [&keys.access_key, &keys.secret_key]
             .into_iter()

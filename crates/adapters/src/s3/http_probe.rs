@@ -49,7 +49,7 @@ pub(super) async fn run(
         ),
     )
     .await;
-    if !matches!(client.route, Route::Direct) {
+    if !matches!(client.route, Route::Direct | Route::Pinned(_)) {
         if let Some(cause) = find_route_failure(&client.route, &exchanges) {
             recorder.add_proxy_failure(&cause);
             return Ok(());

@@ -112,7 +112,14 @@ async fn probe_location(
     }
 
     let endpoint = &request.location.endpoint;
-    match Route::find(forwards, &request.location, time_left(deadline)) {
+    let route = match request.address {
+        Some(address) => Ok(Route::Pinned(address)),
+        None => Route::find(forwards, &request.location, time_left(deadline)),
+    };
+    match route {
+        Ok(route @ Route::Pinned(_)) => {
+            http_probe::run(request, route, deadline, now, &mut recorder).await?;
+        }
         Ok(Route::Direct) => {
             if connectivity::probe_connection(endpoint, deadline, &mut recorder).await {
                 http_probe::run(request, Route::Direct, deadline, now, &mut recorder).await?;

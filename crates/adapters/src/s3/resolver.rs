@@ -58,3 +58,13 @@ impl Resolve for ServiceResolver {
         })
     }
 }
+
+/// Resolves every name to one address.
+pub(super) struct FixedResolver(pub(super) SocketAddr);
+
+impl Resolve for FixedResolver {
+    fn resolve(&self, _: Name) -> Resolving {
+        let addresses: Addrs = Box::new(std::iter::once(self.0));
+        Box::pin(std::future::ready(Ok(addresses)))
+    }
+}

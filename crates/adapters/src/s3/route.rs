@@ -3,6 +3,7 @@
 //! A proxy or a forward can fail by itself. So behind either, a broken connection is no evidence about
 //! the storage.
 
+use std::net::SocketAddr;
 use std::sync::mpsc;
 use std::thread;
 use std::time::Duration;
@@ -16,7 +17,7 @@ use leeward_core::suggestion::{Flag, Hint, placeholder};
 use super::S3Location;
 use super::proxy::Proxy;
 use super::request_kind::RequestKind;
-use super::resolver::ServiceResolver;
+use super::resolver::{FixedResolver, ServiceResolver};
 use super::response::S3Response;
 use crate::kubernetes::{ForwardError, PortForward, PortForwards, is_in_pod};
 use crate::net::http_client;
@@ -27,6 +28,8 @@ const MAX_LOOKUP_TIME: Duration = Duration::from_secs(2);
 
 pub(super) enum Route {
     Direct,
+    /// A direct connection to this address, whatever the host name resolves to.
+    Pinned(SocketAddr),
     Proxy(Box<Proxy>),
     Forward(PortForward),
 }
@@ -80,7 +83,7 @@ impl Route {
     pub(super) fn proxy(&self) -> Option<&Proxy> {
         match self {
             Self::Proxy(proxy) => Some(proxy),
-            Self::Direct | Self::Forward(_) => None,
+            Self::Direct | Self::Pinned(_) | Self::Forward(_) => None,
         }
     }
 
@@ -91,6 +94,7 @@ impl Route {
             .dns_resolver(ServiceResolver(endpoint.clone()));
         match self {
             Self::Direct => builder,
+            Self::Pinned(address) => builder.dns_resolver(FixedResolver(*address)),
             Self::Proxy(proxy) => builder.proxy(proxy.settings.clone()),
             Self::Forward(forward) => builder.unix_socket(forward.socket()),
         }
@@ -101,7 +105,7 @@ impl Route {
         let is_from_tls =
             http_client::causes(error).any(<dyn std::error::Error>::is::<rustls::Error>);
         match self {
-            Self::Direct => None,
+            Self::Direct | Self::Pinned(_) => None,
             Self::Proxy(proxy) => proxy.explain_error(error),
             Self::Forward(_) if is_from_tls => None,
             Self::Forward(forward) => Some(match forward.last_error() {
@@ -126,7 +130,7 @@ impl Route {
     /// connection.
     pub(super) fn error(&self, reason: ErrorReason, cause: &str) -> Option<RequestError> {
         match self {
-            Self::Direct => None,
+            Self::Direct | Self::Pinned(_) => None,
             Self::Proxy(proxy) => Some(proxy.error(reason, cause)),
             Self::Forward(forward) => {
                 let message = format!(

@@ -1,5 +1,7 @@
 //! The settings of a storage probe: its location, its keys and its test object.
 
+use std::net::SocketAddr;
+
 use leeward_core::failure::{Failure, external};
 
 use super::credentials::S3Credentials;
@@ -18,6 +20,8 @@ pub struct StorageProbe {
     /// Whether the location is a candidate for a new storage. Adds `ListObjects` (v1) and a
     /// multipart upload.
     pub is_new_target: bool,
+    /// The address to connect to in place of the one that the host name resolves to.
+    pub address: Option<SocketAddr>,
 }
 
 /// Returns a random name for [`StorageProbe::test_object`].

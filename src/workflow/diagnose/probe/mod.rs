@@ -47,6 +47,7 @@ pub(super) fn probe_url(
         keys,
         test_object: test_object_name(options)?,
         is_new_target: options.as_target,
+        address: None,
     };
 
     let send = |request: &StorageProbe| {

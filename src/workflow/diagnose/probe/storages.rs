@@ -203,6 +203,7 @@ fn plan_probe(
         keys,
         test_object,
         is_new_target: false,
+        address: None,
     })
 }
 

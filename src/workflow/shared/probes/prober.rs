@@ -1,6 +1,7 @@
 //! Probes storages with the keys in a cluster's Secrets, and asks MinIO when a key expires.
 
 use std::collections::BTreeMap;
+use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
 
 use leeward_adapters::kubernetes::{KubeClient, ListResult};
@@ -73,7 +74,17 @@ impl Prober {
         storage: &Storage,
         writes: bool,
     ) -> Result<ProbedStorage, RequestError> {
-        let cluster = cluster.into();
+        self.probe_at(cluster.into(), storage, writes, None)
+    }
+
+    /// Like [`Self::probe`], but connects only to `address` if there is one.
+    fn probe_at(
+        &self,
+        cluster: Option<ClusterStorages<'_>>,
+        storage: &Storage,
+        writes: bool,
+        address: Option<SocketAddr>,
+    ) -> Result<ProbedStorage, RequestError> {
         let to_error = |failure: Failure| {
             let reason = match failure.kind {
                 FailureKind::External => ErrorReason::CannotTell,
@@ -98,6 +109,7 @@ impl Prober {
             keys: credentials.clone().map_err(|_| "no key".to_owned()),
             test_object: test_object.map_err(to_error)?,
             is_new_target: false,
+            address,
         };
         let send = |request: &StorageProbe| {
             self.cache
@@ -139,7 +151,8 @@ impl Prober {
     /// Returns whether `target` is on the server of `source`, whatever their host names are.
     ///
     /// One address can lead to several servers, as with an ingress. So the target's bucket and key must
-    /// also work under the other name. That request goes to the same address as those for the target.
+    /// also work under the other name. That request is pinned to the target's address, so that
+    /// another answer from DNS cannot lead the key elsewhere.
     pub(crate) fn is_same_server(
         &self,
         cluster: ClusterStorages<'_>,
@@ -154,7 +167,7 @@ impl Prober {
 
         let mut renamed = target.clone();
         renamed.value["s3"]["endpointUrl"] = source.url_and_bucket().0.into();
-        self.probe(cluster, &renamed, false)
+        self.probe_at(Some(cluster), &renamed, false, address)
             .is_ok_and(|probed| probed.health() == Health::Works)
     }
 
