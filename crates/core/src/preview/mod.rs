@@ -28,7 +28,6 @@ mod input;
 mod object;
 pub(crate) mod origins;
 mod outcome;
-mod phrases;
 mod redaction;
 mod release;
 pub mod restore;

@@ -9,7 +9,7 @@ use sha2::Sha256;
 
 use super::diff::field_path::is_within;
 use super::origins::Origins;
-use super::{FieldChange, ObjectPreview, SecretReading, phrases};
+use super::{FieldChange, ObjectPreview, SecretReading};
 use crate::model::finding::Finding;
 use crate::model::object::ObjectId;
 use crate::redact::{REDACTED, Redactor, is_valid_secret_key};
@@ -37,9 +37,9 @@ impl PreviewRedactor {
         }
     }
 
-    /// Redacts messages, but keeps leeward's fixed phrases readable.
+    /// Redacts messages, but keeps leeward's own words readable.
     pub(crate) fn redact_messages<'a>(&self, texts: impl Iterator<Item = &'a mut String>) {
-        texts.for_each(|text| *text = self.redactor.redact_except(text, phrases::ALL));
+        texts.for_each(|text| *text = self.redactor.redact_sentence(text));
     }
 
     pub(crate) fn redact_findings(&self, findings: &mut [Finding]) {
@@ -170,8 +170,10 @@ mod tests {
     use crate::model::object::Object;
 
     #[test]
-    fn redacts_a_secret_word_everywhere_except_in_fixed_phrases() {
-        let secret = json!({"apiVersion": "v1", "kind": "Secret", "stringData": {"a": "change", "b": "x moves"}});
+    fn redacts_an_ordinary_word_only_where_a_message_quotes_it() {
+        let passwords =
+            json!({"a": "change", "b": "name", "c": "hunter2", "d": "correcthorsebattery"});
+        let secret = json!({"apiVersion": "v1", "kind": "Secret", "stringData": passwords});
         let redactor =
             PreviewRedactor::from_objects([&secret].into_iter(), &SecretReading::NotRead);
         for (message, expected) in [
@@ -179,9 +181,13 @@ mod tests {
                 "`spec.change` will not change: another field manager owns it",
                 "`spec.***` will not change: another field manager owns it",
             ),
-            ("change: change", "***: ***"),
-            // A secret that only partly overlaps a fixed phrase is redacted.
-            ("x moves to the root `a`", "*** to the root `a`"),
+            ("a new name keeps them", "a new name keeps them"),
+            ("the schedules get new names", "the schedules get new names"),
+            ("invalid value: \"change\"", "invalid value: \"***\""),
+            ("it has no user=name", "it has no user=***"),
+            ("change", "***"),
+            ("it rejects hunter2", "it rejects ***"),
+            ("it rejects correcthorsebattery", "it rejects ***"),
         ] {
             let mut findings = [Finding::note("x", message)];
             redactor.redact_findings(&mut findings);

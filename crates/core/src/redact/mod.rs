@@ -25,6 +25,7 @@ mod origin;
 mod patches;
 #[cfg(test)]
 mod properties;
+mod prose;
 mod redactor;
 mod resolved;
 mod sanitize;

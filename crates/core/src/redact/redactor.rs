@@ -11,6 +11,7 @@ use super::encoding::{decodings, encodings};
 use super::fields::collect_all_words;
 use super::find::SecretFinder;
 use super::line::redact_lines;
+use super::prose::find_prose;
 use super::secrets::{is_secret, secret_values};
 use super::{MIN_SECRET_LENGTH, REDACTED, helm_values, line, secrets};
 
@@ -62,14 +63,18 @@ impl Redactor {
         Self::new(values)
     }
 
-    /// Redacts a message that leeward wrote, or a single value.
+    /// Redacts a value, or a text that may have a secret anywhere.
     pub fn redact(&self, text: &str) -> String {
-        self.redact_except(text, &[])
+        line::redact_userinfo(&self.replace_known(text, &[]))
     }
 
-    /// Redacts a text, but keeps matches that lie entirely inside one of the `exempt_phrases`.
-    pub(crate) fn redact_except(&self, text: &str, exempt_phrases: &[&str]) -> String {
-        line::redact_userinfo(&self.replace_known(text, exempt_phrases))
+    /// Redacts a message that leeward wrote, but keeps [its own words](super::prose).
+    pub(crate) fn redact_sentence(&self, text: &str) -> String {
+        let prose = self
+            .known_secrets
+            .as_ref()
+            .map_or_default(|_| find_prose(text));
+        line::redact_userinfo(&self.replace_known(text, &prose))
     }
 
     /// Redacts the output of another program, including anything that only looks like a credential.
@@ -188,8 +193,9 @@ impl Redactor {
         output + text.get(copied_to..).unwrap_or_default()
     }
 
-    /// Replaces the known secrets. Overlapping secrets become one placeholder.
-    pub(super) fn replace_known(&self, text: &str, exempt_phrases: &[&str]) -> String {
+    /// Replaces the known secrets. Overlapping secrets become one placeholder. A match that lies
+    /// entirely inside an `exempt` range stays.
+    pub(super) fn replace_known(&self, text: &str, exempt: &[Range<usize>]) -> String {
         let Some(known) = &self.known_secrets else {
             return text.to_owned();
         };
@@ -197,14 +203,9 @@ impl Redactor {
             return REDACTED.to_owned();
         }
 
-        let exempt_ranges: Vec<Range<usize>> = exempt_phrases
-            .iter()
-            .flat_map(|phrase| text.match_indices(*phrase))
-            .map(|(start, phrase)| start..start + phrase.len())
-            .collect();
         let mut output = String::new();
         let mut copied_to = 0;
-        for range in known.finder.ranges(text, &exempt_ranges) {
+        for range in known.finder.ranges(text, exempt) {
             output.extend([&text[copied_to..range.start], REDACTED]);
             copied_to = range.end;
         }
