@@ -50,7 +50,7 @@ pub(crate) struct PreviewOutcome {
     /// The reason why the report is partial: a site could not be read, or a root could not be
     /// built.
     pub(crate) failure: Option<Failure>,
-    /// Notes about the kustomize implementation that built the roots.
+    /// Notes about the work tree, and about the kustomize implementation that built the roots.
     pub(crate) notes: Vec<String>,
 }
 
@@ -194,10 +194,14 @@ pub(crate) fn execute(
     };
     complete_hints(&mut report, request);
 
+    let mut notes = builder.notes();
+    if request.head.is_none() && repository.has_modified_files() {
+        notes.push("your uncommitted changes are not part of this preview".to_owned());
+    }
     Ok(PreviewOutcome {
         report,
         failure,
-        notes: builder.notes(),
+        notes,
     })
 }
 

@@ -97,6 +97,10 @@ pub(super) fn resolve_revisions(
             "`{}` has no changes that `{}` does not have",
             head.name, base_tip.name
         );
+        if request.head.is_none() && repository.has_modified_files() {
+            let hint = "commit your changes, because a preview compares commits";
+            return Err(refused(message).hint(hint).into());
+        }
         let branch = match repository.leeward_branches()?.as_slice() {
             [(only, tip)] if !repository.is_ancestor(tip, &base_tip.commit)? => only.into(),
             _ => placeholder("BRANCH"),

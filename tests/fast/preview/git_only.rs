@@ -106,3 +106,20 @@ fn a_root_of_an_unknown_site_is_not_compared_with_the_current_context() {
         assert!(run.stdout.contains(expected), "{run:?}");
     }
 }
+
+#[test]
+fn uncommitted_changes_are_named_as_missing_from_the_preview() {
+    let repo = TwoSites::new(CONTEXTS).repo;
+    repo.add_remote("origin");
+    repo.git(&["switch", "-q", "-c", "change"]);
+    let preview = || repo.leeward(&["preview", "--git-only"]).stderr;
+
+    repo.replace(MANIFEST, "keep: 3", "keep: 5");
+    assert!(preview().contains("commit your changes"), "{}", preview());
+
+    repo.commit("Keep more backups");
+    assert!(!preview().contains("uncommitted"));
+
+    repo.replace(MANIFEST, "keep: 5", "keep: 1");
+    assert!(preview().contains("your uncommitted changes are not part of this preview"));
+}

@@ -140,6 +140,15 @@ impl Repository {
             .is_ok_and(|status| !status.is_empty())
     }
 
+    /// Returns whether any tracked file has changes that are not committed.
+    pub fn has_modified_files(&self) -> bool {
+        let mut options = git2::StatusOptions::new();
+        options.include_untracked(false).exclude_submodules(true);
+        self.work_tree_handle()
+            .statuses(Some(&mut options))
+            .is_ok_and(|statuses| !statuses.is_empty())
+    }
+
     /// Returns the working directory for subprocesses: the top of the work tree, or the Git folder
     /// if there is none.
     pub(super) fn folder(&self) -> &Path {
