@@ -5,7 +5,7 @@ use std::cell::OnceCell;
 use std::collections::BTreeSet;
 
 use leeward_adapters::forge::ForgeKind;
-use leeward_adapters::git::Repository;
+use leeward_adapters::git::{ProposalTrailer, Repository};
 use leeward_core::next_step::by_hand::{OpenStage, Publication, UserStep};
 use leeward_core::plan::parse_obstacle;
 use leeward_core::report::{PullRequestStatus, render_user_steps};
@@ -153,7 +153,11 @@ impl<'a> Session<'a> {
         branch: &str,
         pull: Option<&PullRequestStatus>,
     ) -> Vec<UserStep> {
-        let mut steps = Vec::from_iter(self.find_obstacle(branch).map(UserStep::Recheck));
+        let recheck = self.find_obstacle(branch).map(|id| UserStep::Recheck {
+            branch: branch.to_owned(),
+            id,
+        });
+        let mut steps = Vec::from_iter(recheck);
         steps.extend(self.steps_for_branch(branch, pull));
         steps
     }
@@ -168,7 +172,12 @@ impl<'a> Session<'a> {
         let tip = names.find_map(|name| repository.head(Some(name)).ok())?;
         let base = &self.workspace.base().ok()?.revision;
 
-        let id = repository.proposed_obstacle(&tip.commit, &base.commit, incident.as_str());
+        let id = repository.find_trailer(
+            &tip.commit,
+            &base.commit,
+            incident.as_str(),
+            ProposalTrailer::Obstacle,
+        );
         parse_obstacle(&id.ok()??)
     }
 
@@ -202,13 +211,21 @@ impl Format {
 }
 
 impl CommandOutput {
-    /// Ends the text of a report with `steps`. See [`render_user_steps`] for `follows_step`.
+    /// Ends the text of a report with `steps`, except for the warnings against a merge, which start it.
+    /// See [`render_user_steps`] for `follows_step`.
     pub(super) fn with_steps(mut self, steps: &[UserStep], follows_step: bool) -> Self {
         if let Some(styled) = &mut self.styled {
-            for (style, text) in render_user_steps(steps, follows_step).spans() {
-                styled.push(style, text);
+            let (warnings, others): (Vec<UserStep>, Vec<UserStep>) = steps
+                .iter()
+                .cloned()
+                .partition(|step| matches!(step, UserStep::Recheck { .. }));
+            let mut whole = render_user_steps(&warnings, false);
+            let ending = render_user_steps(&others, follows_step);
+            for (style, text) in styled.spans().chain(ending.spans()) {
+                whole.push(style, text);
             }
-            self.text = styled.to_string();
+            self.text = whole.to_string();
+            *styled = whole;
         }
         self
     }

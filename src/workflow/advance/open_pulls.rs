@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use anyhow::Context as _;
 use leeward_adapters::errors::to_failure;
 use leeward_adapters::forge::{Forge, Marker};
-use leeward_adapters::git::{BranchMerge, Remote};
+use leeward_adapters::git::{BranchMerge, ProposalTrailer, Remote};
 use leeward_core::advance::Reason;
 use leeward_core::advance::controller::Review;
 use leeward_core::failure::{Failure, FailureKind, refused};
@@ -249,7 +249,12 @@ impl PullRefresh<'_> {
             ..
         } = self.snapshot;
         let names = repository
-            .proposed_clusters(proposal.tip, &base.commit, self.incident.as_str())?
+            .find_trailer(
+                proposal.tip,
+                &base.commit,
+                self.incident.as_str(),
+                ProposalTrailer::Clusters,
+            )?
             .ok_or_else(|| refused("no commit on its branch names the clusters"))?;
         let by_name: BTreeMap<String, &Cluster> = clusters
             .iter()

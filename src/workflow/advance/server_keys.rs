@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use leeward_adapters::errors::to_failure;
-use leeward_adapters::git::Remote;
+use leeward_adapters::git::{ProposalTrailer, Remote};
 use leeward_core::advance::Reason;
 use leeward_core::advance::controller::OpenIncident;
 use leeward_core::failure::{Failure, FailureKind, refused};
@@ -99,7 +99,12 @@ fn read_state(
     let namespace = task.cluster.id.namespace.as_deref();
     let site = snapshot.access(task.cluster).site();
     let keys = OwnedKeys::of_storage(forwards, storage, namespace, site, &settings, snapshot.now)?;
-    let creator = (snapshot.repository).key_creator(&tip, &snapshot.base.commit, &incident.id)?;
+    let creator = snapshot.repository.find_trailer(
+        &tip,
+        &snapshot.base.commit,
+        &incident.id,
+        ProposalTrailer::KeyCreator,
+    )?;
     // leeward 0.2.0 did not record who created a key. For such a key, assume that this job created
     // it if the incident has a cause, because only `advance` adds a diagnosis to a new key.
     let is_creator = creator.map_or(!incident.cause.name.is_empty(), |creator| {

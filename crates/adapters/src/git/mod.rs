@@ -65,7 +65,7 @@ pub use open::Repository;
 pub use prepare::{BranchUpdate, CommitRequest, PreparedCommit};
 pub use probe::PushProbe;
 pub use publish::{PUSH_ATTEMPTS, Publication, PushCandidate, PushDestination};
-pub use published_branch::BranchMerge;
+pub use published_branch::{BranchMerge, ProposalTrailer};
 pub use push::PushOutcome;
 pub use rejection::PushRejection;
 pub use remote::Remote;

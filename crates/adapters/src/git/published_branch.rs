@@ -16,10 +16,26 @@ use super::tree::Tree;
 use super::user_changes::MergeTrees;
 use super::write::{TreeChanges, can_hold_file};
 
-/// The trailer that lists the clusters of a proposal, separated by spaces.
-const CLUSTERS_TRAILER: &str = "Leeward-Clusters";
-const KEY_CREATOR_TRAILER: &str = "Leeward-Key-Creator";
-const OBSTACLE_TRAILER: &str = "Leeward-Obstacle";
+/// A trailer of leeward's commits on a proposal branch.
+#[derive(Clone, Copy)]
+pub enum ProposalTrailer {
+    /// The clusters of the proposal, separated by spaces.
+    Clusters,
+    /// The digest of the MinIO user that has created the key of the branch.
+    KeyCreator,
+    /// The id of the warning with which the branch was proposed although its backups would fail.
+    Obstacle,
+}
+
+impl ProposalTrailer {
+    fn name(self) -> &'static str {
+        match self {
+            Self::Clusters => "Leeward-Clusters",
+            Self::KeyCreator => "Leeward-Key-Creator",
+            Self::Obstacle => "Leeward-Obstacle",
+        }
+    }
+}
 
 /// The result of merging a branch into the base.
 pub enum BranchMerge<'repo> {
@@ -97,50 +113,20 @@ impl Repository {
         Ok(BranchMerge::Clean(Tree::new(&self.raw, merged)))
     }
 
-    /// Returns the clusters that leeward's newest commit on a branch names, separated by spaces.
-    pub fn proposed_clusters(
-        &self,
-        tip: &Commit,
-        base: &Commit,
-        incident: &str,
-    ) -> anyhow::Result<Option<String>> {
-        self.find_trailer(tip, base, incident, CLUSTERS_TRAILER)
-    }
-
-    /// Returns the digest of the MinIO user that has created the key of a branch, if it has one.
-    pub fn key_creator(
-        &self,
-        tip: &Commit,
-        base: &Commit,
-        incident: &str,
-    ) -> anyhow::Result<Option<String>> {
-        self.find_trailer(tip, base, incident, KEY_CREATOR_TRAILER)
-    }
-
-    /// Returns the id of the warning with which a branch was proposed although its backups would fail.
-    pub fn proposed_obstacle(
-        &self,
-        tip: &Commit,
-        base: &Commit,
-        incident: &str,
-    ) -> anyhow::Result<Option<String>> {
-        self.find_trailer(tip, base, incident, OBSTACLE_TRAILER)
-    }
-
     /// Returns the newest value of a trailer in the incident's commits in `base..tip`.
-    fn find_trailer(
+    pub fn find_trailer(
         &self,
         tip: &Commit,
         base: &Commit,
         incident: &str,
-        name: &str,
+        trailer: ProposalTrailer,
     ) -> anyhow::Result<Option<String>> {
         for commit in self.walk_commits(tip.oid()?, &[base.oid()?])? {
             let commit = commit?;
             if belongs_to_incident(&commit, incident) {
                 let message = String::from_utf8_lossy(commit.message_bytes());
                 let trailers = git2::message_trailers_strs(&message).map_err(git_error)?;
-                if let Some((_, value)) = trailers.iter().find(|(key, _)| *key == name) {
+                if let Some((_, value)) = trailers.iter().find(|(key, _)| *key == trailer.name()) {
                     return Ok(Some(value.trim().to_owned()));
                 }
             }

@@ -19,7 +19,10 @@ pub enum UserStep {
     /// Remove the cause of the warning with this id, because backups would fail after the merge.
     Resolve(&'static str),
     /// Like [`Self::Resolve`], for a warning of an earlier run. Its cause may be gone.
-    Recheck(&'static str),
+    Recheck {
+        branch: String,
+        id: &'static str,
+    },
     /// Merge the pull request at this URL.
     Merge(String),
     /// Merge this branch, for which no pull request is known.

@@ -24,8 +24,8 @@ pub fn render_user_steps(steps: &[UserStep], mut follows_step: bool) -> StyledTe
             UserStep::Resolve(id) => writer.task(&format!(
                 "first follow the hint of `{id}`, or backups will fail after the merge"
             )),
-            UserStep::Recheck(id) => writer.task(&format!(
-                "this was proposed with the warning `{id}`: first make sure that its cause is gone, or backups will fail after the merge"
+            UserStep::Recheck { branch, id } => writer.task(&format!(
+                "`{branch}` was proposed with the warning `{id}`: first make sure that its cause is gone, or backups will fail after the merge"
             )),
             UserStep::Merge(url) => writer.task(&format!("review and merge {url}")),
             UserStep::MergeBranch(branch) => {
