@@ -127,7 +127,7 @@ pub(super) fn to_recovery_request(
             .map(Version::parse)
             .transpose()?,
         delivery,
-        accepted_risks: incident.accept_risk.clone(),
+        accepted_risks: Some(incident.accept_risk.clone()),
         diagnosis,
         verdicts: read_verdict_files(&incident.verdict)?,
         access: incident

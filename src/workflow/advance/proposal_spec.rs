@@ -253,7 +253,7 @@ impl ProposalSpec<'_> {
                 ca_file: None,
             },
             delivery: Delivery::Reviewed,
-            accepted_risks: Vec::new(),
+            accepted_risks: None,
             flags: self.flags(snapshot, clusters.iter().copied()),
         })
     }

@@ -35,7 +35,7 @@ pub(crate) struct CheckRequest {
     pub(crate) waived: WaivedReads,
 }
 
-/// What a check may create and delete again.
+/// The test objects that `check` may create and delete again.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum TestWrites {
     Nothing,
@@ -80,7 +80,7 @@ impl CheckRequest {
             // The probes test the keys, so the planner needs none.
             keys: KeyOptions::default(),
             delivery: Delivery::Shown,
-            accepted_risks: Vec::new(),
+            accepted_risks: None,
             flags: RecoveryFlags::default(),
         }
     }

@@ -320,7 +320,7 @@ impl Rotation<'_> {
         Ok(RecoveryRequest {
             repository: self.context.settings.repository.clone(),
             delivery: plan::Delivery::Reviewed,
-            accepted_risks: Vec::new(),
+            accepted_risks: None,
             flags: RecoveryFlags {
                 settings: Flag::STORAGE
                     .with(&self.context.scope.name)

@@ -45,8 +45,9 @@ pub(crate) struct RecoveryRequest {
     pub(crate) access: Option<KubeOptions>,
     pub(crate) keys: KeyOptions,
     pub(crate) delivery: Delivery,
-    /// The ids of the warnings that do not stop the delivery.
-    pub(crate) accepted_risks: Vec<String>,
+    /// The ids of the warnings that do not stop the delivery, or `None` if the command has no
+    /// `--accept-risk`.
+    pub(crate) accepted_risks: Option<Vec<String>>,
     /// The flags that repeat this request in a suggested command.
     pub(crate) flags: RecoveryFlags,
 }

@@ -59,9 +59,13 @@ impl StagePlanner<'_, '_> {
                 cluster.warn_shallow_clone(&fetch);
             }
         }
-        // Whoever proposed an open pull request may have accepted its risks. It shows their warnings.
+        // `advance` does not refuse the refresh of an open pull request, because its author may have
+        // accepted the risks. The pull request shows their warnings.
         if self.destination != DestinationEvidence::FromCaller {
-            plan.refuse_harm(state.request.delivery, &state.request.accepted_risks);
+            plan.refuse_harm(
+                state.request.delivery,
+                state.request.accepted_risks.as_deref(),
+            );
         }
         Ok((plan, last_backups))
     }

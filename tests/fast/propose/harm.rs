@@ -5,6 +5,7 @@ use crate::support::repo::{Run, TestRepo};
 use crate::support::s3::dead_endpoint;
 use crate::support::stored_sites::StoredSites;
 use crate::support::text::one_line;
+use crate::support::two_sites::{CONTEXTS, TwoSites};
 
 const FAILOVER: [&str; 5] = [
     "propose",
@@ -66,9 +67,8 @@ fn a_branch_for_a_dead_target_is_pushed_and_later_views_repeat_the_warning() {
                 .leeward_with_env(args, &[("LEEWARD_FORGE", "gitea")])
                 .stdout,
         );
-        let [warning, merge] =
-            ["the warning `target-unusable`", "review and merge"].map(|part| text.find(part));
-        assert!(warning.is_some() && warning < merge, "{text}");
+        let warning = format!("To do: `{BRANCH}` was proposed with the warning `target-unusable`");
+        assert!(text.starts_with(&warning), "{text}");
     }
 }
 
@@ -136,4 +136,18 @@ fn the_variable_for_a_dry_run_stops_a_command_that_has_none() {
 
     assert_eq!(run.code, USAGE, "{run:?}");
     assert_eq!(remote.rev_parse("main"), before);
+}
+
+#[test]
+fn a_merged_buffer_keeps_its_retention_if_it_is_proposed_again() {
+    let sites = TwoSites::new(CONTEXTS);
+    sites.propose_and_merge("--incident outage --storage old --size 1Gi --retention 1");
+    let merged = sites.build_spec("eu");
+    assert_eq!(merged["schedule"][0]["retention"]["count"], 1);
+
+    sites.propose_and_merge("--incident outage --stage protect --size 2Gi");
+
+    let spec = sites.build_spec("eu");
+    assert_ne!(spec["storages"], merged["storages"]);
+    assert_eq!(spec["schedule"], merged["schedule"]);
 }

@@ -49,6 +49,28 @@ fn a_wrong_port_is_repaired() {
 
 #[test_with::executable(kustomize || kubectl)]
 #[test]
+fn a_mistyped_host_is_named_together_with_the_former_one() {
+    let mut world = World::healthy();
+    world.pass_minutes(5);
+    (world.person).replace(MANIFEST, &world.old.url(), "http://127.0.0.2:1");
+    world.person.commit("Mistype the host");
+    world.push();
+    world.apply();
+    world.run_schedules();
+
+    let report = world.advance();
+
+    assert_eq!(report.state(), "needs-person", "{:#}", report.0);
+    let text = report.0.to_string();
+    assert!(
+        text.contains("the address of `old` is now `127.0.0.2:1`, and the repair would change it to `127.0.0.1:"),
+        "{:#}",
+        report.0
+    );
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
 fn a_second_failing_cluster_joins_the_open_pull_request() {
     let mut world = World::healthy();
     world.old.set_down(true);

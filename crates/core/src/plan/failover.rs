@@ -243,16 +243,22 @@ fn move_schedule(
             entry.insert("name".to_owned(), json!(new_name));
             entry.insert("storageName".to_owned(), json!(storage));
 
-            if !is_planned_move {
+            let requested = request
+                .retention
+                .or_else(|| subject.target.as_ref()?.retention());
+            let merged = subject.current.backup.schedule(&new_name);
+            if let Some(merged) =
+                merged.filter(|_| request.action == Action::Buffer && requested.is_none())
+            {
+                retention::keep_merged(entry, merged);
+            } else if !is_planned_move {
                 let release = subject.without_overlay.backup_source.release();
                 let is_version_assumed =
                     release.is_some_and(|release| !release.chart_version.is_exact);
                 retention::set_retention(
                     entry,
                     request.action,
-                    request
-                        .retention
-                        .or_else(|| subject.target.as_ref()?.retention()),
+                    requested,
                     subject.rules,
                     is_version_assumed,
                 );

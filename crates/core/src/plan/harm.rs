@@ -1,6 +1,20 @@
 //! Turns a warning into a refusal if leeward's own step would cause the harm that it describes.
 //!
-//! `docs/reference/steps.md` says why the other warnings stay warnings.
+//! The other warnings stop nothing, for these reasons:
+//!
+//! - The effect is the purpose of the stage, or is what the user's retention declares: `pitr-gap`,
+//!   `binlogs-away`, `retention-frozen`, `retention-continues`.
+//! - The fault exists with or without the change, and must not hold up a rescue: `operator-fault`,
+//!   `cluster-paused`, `backup-lease`, `backup-ending`, `backup-damaged`, `restore-unfinished`,
+//!   `binlogs-expired`.
+//! - leeward keeps something that it could have removed: `backups-held`, `backups-not-read`,
+//!   `binlogs-left`, `storage-referenced`, `kustomization-stays`.
+//! - The change may have no effect, so the backups stay as they are and `verify` fails:
+//!   `controller-suspended`, `owner-follows-other`, `setting-ineffective`, `patch-undone`.
+//! - The stored data stays whole, but a restore of it needs the step in the hint: `old-secret`,
+//!   `backups-keep-settings`.
+//! - leeward knows of no harm, and says what it could not check: `target-not-checked`, `read-failed`,
+//!   `integrity-not-checked`, `binlogs-not-declared-empty`, `binlog-cache-not-checked`, `version-assumed`.
 
 use super::{ClusterPlan, Plan};
 use crate::failure::{Failure, usage};
@@ -23,12 +37,12 @@ const OBSTACLES: [&str; 4] = [
     ids::BACKUP_RUNNING,
 ];
 
-/// What a command does with its plan.
+/// The way in which a command's plan reaches the clusters.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Delivery {
-    /// It only shows the plan.
+    /// The command only shows the plan.
     Shown,
-    /// It writes a commit or files, which a person still has to merge.
+    /// The command writes a commit or files, which a person still has to merge.
     Reviewed,
     /// The change takes effect without a review, by a push to the base or by a script.
     Immediate,
@@ -74,7 +88,8 @@ pub fn check_accepted_risks(accepted: &[String]) -> Result<(), Failure> {
 
 impl Plan {
     /// Refuses each cluster that `delivery` would harm, unless `accepted` has the id of that warning.
-    pub fn refuse_harm(&mut self, delivery: Delivery, accepted: &[String]) {
+    /// `accepted` is `None` for a command without `--accept-risk`.
+    pub fn refuse_harm(&mut self, delivery: Delivery, accepted: Option<&[String]>) {
         for cluster in &mut self.clusters {
             refuse_warnings(&mut cluster.findings, delivery, accepted);
         }
@@ -100,19 +115,22 @@ impl ClusterPlan {
     }
 }
 
-fn refuse_warnings(findings: &mut [Finding], delivery: Delivery, accepted: &[String]) {
+fn refuse_warnings(findings: &mut [Finding], delivery: Delivery, accepted: Option<&[String]>) {
     for finding in findings.iter_mut() {
-        if !delivery.is_harmed_by(finding) || accepted.iter().any(|id| id == finding.id) {
+        let is_accepted = accepted.is_some_and(|ids| ids.iter().any(|id| id == finding.id));
+        if !delivery.is_harmed_by(finding) || is_accepted {
             continue;
         }
 
         finding.level = Level::Refuse;
-        finding.message = format!(
-            "{}. To go on regardless, add `{} {}`",
-            finding.message,
-            Flag::ACCEPT_RISK,
-            finding.id
-        );
+        if accepted.is_some() {
+            finding.message = format!(
+                "{}. To go on regardless, add `{} {}`",
+                finding.message,
+                Flag::ACCEPT_RISK,
+                finding.id
+            );
+        }
     }
     findings.sort_by_key(|finding| finding.level != Level::Refuse);
 }
@@ -134,8 +152,12 @@ mod tests {
             (ids::PITR_GAP, Immediate, Level::Warn),
         ] {
             let mut findings = [Finding::warn(id, "")];
-            refuse_warnings(&mut findings, delivery, &[]);
+            refuse_warnings(&mut findings, delivery, None);
             assert_eq!(findings[0].level, expected, "{id}, {delivery:?}");
+            assert_eq!(
+                findings[0].message, "",
+                "the command has no `--accept-risk`"
+            );
         }
     }
 
@@ -147,7 +169,7 @@ mod tests {
         ];
 
         let accepted = [ids::TARGET_UNUSABLE.to_owned()];
-        refuse_warnings(&mut findings, Delivery::Immediate, &accepted);
+        refuse_warnings(&mut findings, Delivery::Immediate, Some(&accepted));
 
         assert_eq!(findings[1].level, Level::Warn);
         assert_eq!(

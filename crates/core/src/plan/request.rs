@@ -106,6 +106,26 @@ pub struct PlanSubject {
     pub backup_count_error: Option<Failure>,
     /// For stage `failback`: the Backups on the failed storages that are being deleted.
     pub terminating_backups: Vec<String>,
+    /// For stage `failback`: whether the data of [`Self::last_backup_before_incident`] is known to be gone.
+    pub has_lost_old_backup: bool,
+}
+
+impl PlanSubject {
+    /// Returns the newest successful one of `backups` that the original storages had when the merged
+    /// incident was opened.
+    pub fn last_backup_before_incident<'a>(
+        &self,
+        backups: &'a [BackupObject],
+    ) -> Option<&'a BackupObject> {
+        let incident = self.incident_in_base.as_ref()?;
+        let opened_at = incident.opened_at.parse().ok();
+        let storages = incident.original_storages();
+        backups
+            .iter()
+            .filter(|backup| backup.is_restorable() && storages.contains(&backup.storage))
+            .filter(|backup| backup.ended_at() < opened_at)
+            .max_by_key(|backup| backup.ended_at())
+    }
 }
 
 /// A Secret whose name gets a prefix or suffix in the build.

@@ -46,6 +46,16 @@ pub(super) fn restore_recorded(schedule: &mut Map<String, Value>, moved: &MovedS
     }
 }
 
+/// Gives a schedule the retention that it has in a merged buffer. The volumes may have no room for more.
+pub(super) fn keep_merged(schedule: &mut Map<String, Value>, merged: &Schedule) {
+    for field in ["retention", "keep"] {
+        match merged.value.get(field) {
+            Some(value) => schedule.insert(field.to_owned(), value.clone()),
+            None => schedule.remove(field),
+        };
+    }
+}
+
 /// Writes the retention in the form that the operator supports. `requested` overrides the number of
 /// backups.
 ///

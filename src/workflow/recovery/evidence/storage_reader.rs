@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 
 use jiff::Timestamp;
+use leeward_core::advance::controller::Presence;
 use leeward_core::integrity::{CheckedBackup, Restorability};
 use leeward_core::model::backup::Storage;
 use leeward_core::model::incident::Stage;
@@ -128,6 +129,12 @@ impl StorageReader<'_> {
         } else if let Some(cluster) = cluster {
             subject.binlogs.now = Some(self.now);
             subject.inspected_backups = inspect_newest(backups, &mut checker, cluster);
+        }
+        if self.stage == Stage::Failback
+            && let Some(cluster) = cluster
+            && let Some(backup) = subject.last_backup_before_incident(backups)
+        {
+            subject.has_lost_old_backup = checker.find(cluster, backup) == Ok(Presence::Gone);
         }
         Ok(())
     }

@@ -178,6 +178,7 @@ pub(super) fn build_subject(
         proof: BackupProof::Unchecked,
         binlogs: BinlogEvidence::default(),
         inspected_backups: Vec::new(),
+        has_lost_old_backup: false,
         live_backups: None,
         access_flags: leeward_core::suggestion::Arguments::new(),
         backup_count_error: None,

@@ -294,7 +294,7 @@ fn plan_stage(
     others.extend(declared);
     let mut plan = plan::plan(&planner_request(request, &incident)?, subjects, &others);
     let last_backups = check_sites(state, &live, &mut plan, DestinationEvidence::Probe, now)?;
-    plan.refuse_harm(request.delivery, &request.accepted_risks);
+    plan.refuse_harm(request.delivery, request.accepted_risks.as_deref());
 
     let mut incidents = (plan.clusters.iter()).filter_map(|cluster| cluster.incident.as_ref());
     let target = (incidents.next()).map(|incident| incident.destination.target.clone());

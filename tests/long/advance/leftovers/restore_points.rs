@@ -37,7 +37,7 @@ fn the_history_on_the_target_stays_until_a_person_gives_it_up() {
     let report = stored.play_outage();
     let failback = &stored.world.pulls()[2].body;
     assert!(
-        failback.contains("still have their data was not checked"),
+        failback.contains("no longer has the last backup from before the incident"),
         "{failback}"
     );
 

@@ -151,7 +151,10 @@ impl AddressChange<'_> {
             AddressEvidence::UntrustedHost => Some(
                 Finding::refuse(
                     ids::SAME_SERVER_NOT_CHECKED,
-                    format!("`{new}` comes from a file or a branch, so it gets the storage's keys only if you type it"),
+                    format!(
+                        "the address of `{}` is now `{old}`, and the repair would change it to `{new}`. That comes from a file or a branch, so it gets the storage's keys only if you type it",
+                        self.after.name
+                    ),
                 )
                 .hint(Arguments::new().flag(Flag::ACTION, "repair").append(&self.context.subject.repair.settings.to_flags())),
             ),

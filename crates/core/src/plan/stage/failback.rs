@@ -25,7 +25,7 @@ use crate::plan::failback_proof::{
 use crate::plan::request::{BackupProof, PlanSubject, StageRequest};
 use crate::plan::retention::check_pruning_resumes;
 use crate::redact::Resolved;
-use crate::suggestion::{ArgumentValue, Subcommand, SuggestedCommand};
+use crate::suggestion::{ArgumentValue, Flag, Subcommand, SuggestedCommand};
 
 pub(super) fn desired_state(
     request: &StageRequest,
@@ -156,9 +156,29 @@ pub(in crate::plan) fn check(subject: &PlanSubject, desired: &DesiredState) -> V
             .iter()
             .map(|name| pending_deletion_warning(name, subject, &desired.incident)),
     );
-    findings.extend(check_pruning_resumes(subject, desired));
+    findings.extend(
+        warn_lost_backups(subject, &desired.incident)
+            .or_else(|| check_pruning_resumes(subject, desired)),
+    );
 
     findings
+}
+
+/// Warns that the original storage has returned without its data.
+fn warn_lost_backups(subject: &PlanSubject, incident: &Incident) -> Option<Finding> {
+    subject.has_lost_old_backup.then(|| {
+        let message = format!(
+            "`{}` no longer has the last backup from before the incident, so the older ones are probably lost too. The backups on `{}` may be all that is left: do not delete them early",
+            incident.original_storages().join("`, `"),
+            incident.destination.target
+        );
+        let verify = SuggestedCommand::leeward(Subcommand::Backups)
+            .flag(Flag::CLUSTER, &subject.current.id)
+            .append(&subject.access_flags)
+            .switch(Flag::READ_SECRETS)
+            .switch(Flag::VERIFY);
+        Finding::warn(ids::BACKUP_DAMAGED, message).hint(verify)
+    })
 }
 
 /// Warns about a Backup whose deletion was blocked by the outage, and can now finish.

@@ -128,6 +128,7 @@ impl PlanCase {
             proof: BackupProof::Unchecked,
             binlogs: BinlogEvidence::default(),
             inspected_backups: Vec::new(),
+            has_lost_old_backup: false,
             failed_storages: Vec::new(),
             live_backups: None,
             access_flags: crate::suggestion::Arguments::new(),
