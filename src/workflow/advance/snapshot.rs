@@ -9,6 +9,7 @@ use leeward_adapters::forge::{Forge, ForgeKind};
 use leeward_adapters::git::{Base, Remote, Repository};
 use leeward_adapters::kubernetes::KubeOptions;
 use leeward_core::advance::controller::OpenIncident;
+use leeward_core::discovery::Inventory;
 use leeward_core::failure::{Failure, FailureKind, refused};
 use leeward_core::fleet::Fleet;
 use leeward_core::model::cluster::{Cluster, ClusterId};
@@ -43,6 +44,7 @@ pub(super) struct Snapshot<'a> {
     pub(super) forge: Option<Forge>,
     pub(super) forge_kind: Option<ForgeKind>,
     pub(super) fleet: &'a Fleet,
+    pub(super) inventory: &'a Inventory,
     pub(super) clusters: &'a [Cluster],
     pub(super) incidents: BTreeMap<ClusterId, Vec<OpenIncident>>,
     /// Whether Git has clusters or incidents that could not be read.
@@ -135,6 +137,7 @@ impl<'a> Snapshot<'a> {
             forge,
             forge_kind,
             fleet,
+            inventory: deployment.inventory()?,
             is_incomplete,
             is_site_incomplete,
             clusters: &declared.clusters,

@@ -7,7 +7,7 @@ use leeward_adapters::errors::to_failure;
 use leeward_core::advance::controller::{Presence, StoredData};
 use leeward_core::integrity::Unchecked;
 use leeward_core::model::live::ErrorReason;
-use leeward_core::readiness::{ExpectedActivity, UploadSample, check_uploads};
+use leeward_core::readiness::{ExpectedActivity, UploadSample, Uploads, check_uploads};
 
 use super::observer::Observer;
 use crate::state::sites::ClusterStorages;
@@ -57,11 +57,10 @@ pub(super) fn read_buckets(observer: &mut Observer<'_>, requests: &[(usize, Opti
             let presence = backup.map_or(Ok(Presence::Readable), |backup| {
                 checker.find(storages, backup)
             });
-            let binlog_problem =
-                find_missing_uploads(activity, &mut checker, storages, clock.now());
+            let uploads = read_uploads(activity, &mut checker, storages, clock.now());
             Ok(StoredData {
                 backup: presence.map_err(|error| error.message),
-                binlog_problem: binlog_problem.map_err(|error| error.message),
+                uploads: uploads.map_err(|error| error.message),
             })
         },
     );
@@ -69,21 +68,21 @@ pub(super) fn read_buckets(observer: &mut Observer<'_>, requests: &[(usize, Opti
     for ((index, _), result) in requests.iter().zip(results) {
         let stored = result.unwrap_or_else(|message: String| StoredData {
             backup: Err(message.clone()),
-            binlog_problem: Err(message),
+            uploads: Err(message),
         });
         observer.clusters[*index].facts.stored_data = Some(stored);
     }
 }
 
-/// Describes the problem if binlogs are expected and do not arrive.
-fn find_missing_uploads(
+/// Lists a sample of the binlog folder, and the whole folder only if that is inconclusive.
+fn read_uploads(
     activity: &ExpectedActivity<'_>,
     checker: &mut BackupChecker,
     storages: ClusterStorages<'_>,
     now: Timestamp,
-) -> Result<Option<String>, Unchecked> {
+) -> Result<Uploads, Unchecked> {
     let Some((storage, backup)) = activity.binlog_source() else {
-        return Ok(None);
+        return Ok(Uploads::InOrder);
     };
 
     let (bucket_name, folder) = storage.binlog_folder();
@@ -99,17 +98,27 @@ fn find_missing_uploads(
     for prefix in sample.prefixes() {
         objects.extend(bucket.list(&prefix)?);
     }
-    if sample.shows_uploads(&objects) {
-        return Ok(None);
+    if let Some(uploads) = sample.judge(&objects) {
+        return Ok(uploads);
     }
 
     let checked = checker.check(storages, backup);
     if let Some(problem) = check_uploads(activity.spec, &checked, now) {
-        return Ok(Some(problem.message));
+        return Ok(Uploads::Missing(problem.message));
     }
     if let Some(damage) = checked.damage() {
         let message = format!("the newest backup is damaged: {damage}");
         return Err(Unchecked::new(ErrorReason::Rejected, message));
     }
-    checked.unchecked().cloned().map_or(Ok(None), Err)
+    match checked.unchecked() {
+        Some(unchecked) => Err(unchecked.clone()),
+        None if checked
+            .binlogs
+            .iter()
+            .any(|check| check.is_collector_silent) =>
+        {
+            Ok(Uploads::Silent)
+        }
+        None => Ok(Uploads::InOrder),
+    }
 }

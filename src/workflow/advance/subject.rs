@@ -101,6 +101,7 @@ impl<'a> Subject<'a> {
                 Placement::new(SiteId::Context(self.access.context.clone()))
             },
             is_managed,
+            has_other_instances: self.snapshot.inventory.is_deployed_repeatedly(&id.root),
             declared: &self.cluster.backup,
             incidents: incidents.map_or(&[], Vec::as_slice),
             live: self.live.as_ref().map(|live| ClusterObjects {

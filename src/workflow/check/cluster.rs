@@ -1,12 +1,14 @@
 //! Connects to the site of one cluster, and checks whether the cluster can be restored and whether
 //! it could fail over. Both results go into its entry of the report.
 
+use leeward_adapters::kubernetes::is_in_pod;
 use leeward_core::integrity::{RestoreVersions, Unchecked};
 use leeward_core::model::live::ErrorReason;
 use leeward_core::model::version::VersionRules;
 use leeward_core::preview::restore::RestoreEvidence;
 use leeward_core::readiness::{
-    CheckKind, RestoreRehearsal, check_paused_binlogs, judge_spelling, warn_missing_zone_files,
+    CheckKind, RestoreRehearsal, check_other_instances, check_paused_binlogs, judge_spelling,
+    warn_missing_zone_files,
 };
 use leeward_core::report::{ClusterIdentity, ClusterReadiness, FindingReport, IncidentSummary};
 
@@ -69,6 +71,12 @@ impl Checker<'_> {
         warnings.extend(warn_missing_zone_files(&cluster.backup, version, backups));
 
         let mut results = restore.results;
+        if rehearsed.has_other_instances
+            && let Some(flags) = &self.request.access
+        {
+            let is_limited_to_site = flags.context.is_some() || is_in_pod();
+            results.push(check_other_instances(&cluster.id.root, is_limited_to_site));
+        }
         if let Some((problems, findings)) = self.rehearsal.folder_conflicts.get(&cluster.id) {
             results.extend_from_slice(problems);
             warnings.extend_from_slice(findings);

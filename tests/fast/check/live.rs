@@ -352,3 +352,33 @@ fn a_key_with_a_session_token_is_ready_only_where_backups_send_the_token() {
     assert_eq!(old_site["failover"], "not-ready");
     assert!(old_site.to_string().contains("AWS_SESSION_TOKEN"));
 }
+
+#[test]
+fn a_collector_without_a_cache_or_a_recent_upload_is_taken_on_trust() {
+    let stored = healthy_sites();
+
+    let run = stored.leeward_at("2026-11-22T11:00:00Z", &["check", "--format", "json"]);
+
+    let report = run.success().json();
+    assert_eq!(report["trusted"], json!(["idle-database"]));
+    assert_eq!(site_entry(&report, "eu")["restore"], "not-checked");
+}
+
+#[test]
+fn one_site_does_not_answer_for_the_others_that_deploy_its_folder() {
+    let stored = healthy_sites();
+    let repo = &stored.sites.repo;
+    for site in SITES {
+        let mut owner = flux_kustomization(site, "eu");
+        owner["spec"]["kubeConfig"] = json!({"secretRef": {"name": site}});
+        repo.write(&format!("flux/{site}.yaml"), &owner.to_string());
+    }
+    repo.commit("Deploy one folder to two sites");
+    let restore_answer = |flags: &[&str]| {
+        let args = [&["check", "--cluster=eu:shop/db", "--format=json"], flags].concat();
+        site_entry(&stored.leeward(&args).json(), "eu")["restore"].clone()
+    };
+
+    assert_eq!(restore_answer(&[]), "cannot-tell");
+    assert_eq!(restore_answer(&["--context=eu"]), "not-checked");
+}

@@ -1,4 +1,4 @@
-//! Fails, forbids and empties each read that good news about the site `us` needs.
+//! Fails, forbids and empties each read that good news about a cluster needs.
 //!
 //! `sweep` breaks every request, but cannot know which of them a claim rests on.
 
@@ -7,21 +7,33 @@ use serde_json::Value;
 
 use super::estate::Estate;
 use super::layouts::Layout;
-use crate::support::http::{Request, Response};
+use crate::support::http::{Request, Response, Server};
 use crate::support::kube_api::responses::{failure, object_list, object_not_found};
 use crate::support::s3::{EMPTY_LIST, s3_error};
+use crate::support::stored_backup::BackupFiles;
+use crate::support::stored_sites::StoredSites;
+use crate::support::verify::stored_incident::StoredIncident;
 
-/// The name of a server, and a part of the requests that belong to the read.
-type Read = (&'static str, &'static str);
+#[derive(Debug, Clone, Copy, PartialEq)]
+enum Service {
+    Kubernetes,
+    Storage,
+}
 
-const CLUSTER: Read = ("us", "/perconaxtradbclusters");
-const BACKUPS: Read = ("us", "/perconaxtradbclusterbackups");
-const KEY: Read = ("us", "/secrets/keys");
-const DATA: Read = ("old", "prefix=us%2Ffull%2Fdb-");
-const BINLOGS: Read = ("old", "prefix=us%2Fbinlogs");
+/// A service, and a part of the requests that belong to the read.
+type Read = (Service, &'static str);
+
+const CLUSTER: Read = (Service::Kubernetes, "/perconaxtradbclusters");
+const BACKUPS: Read = (Service::Kubernetes, "/perconaxtradbclusterbackups");
+const KEY: Read = (Service::Kubernetes, "/secrets/");
+const OWNER: Read = (Service::Kubernetes, "/kustomizations");
+const COLLECTOR: Read = (Service::Kubernetes, "/deployments");
+const PODS: Read = (Service::Kubernetes, "/pods");
+const DATA: Read = (Service::Storage, "-full");
+const BINLOGS: Read = (Service::Storage, "%2Fbinlogs");
 /// An empty answer to these two is good news.
-const RESTORES: Read = ("us", "/perconaxtradbclusterrestores");
-const LIFECYCLE_RULES: Read = ("old", "lifecycle");
+const RESTORES: Read = (Service::Kubernetes, "/perconaxtradbclusterrestores");
+const LIFECYCLE_RULES: Read = (Service::Storage, "lifecycle");
 
 #[derive(Debug, Clone, Copy, PartialEq)]
 enum Fault {
@@ -31,53 +43,63 @@ enum Fault {
 }
 
 impl Fault {
-    fn respond(self, server: &str, request: &Request) -> Response {
-        match (self, server) {
-            (Self::Error, "old") => s3_error(500, "InternalError"),
-            (Self::Forbidden, "old") => s3_error(403, "AccessDenied"),
-            (Self::Empty, "old") => Response::new(200, EMPTY_LIST),
+    fn respond(self, (service, part): Read, request: &Request) -> Response {
+        match (self, service) {
+            (Self::Error, Service::Storage) => s3_error(500, "InternalError"),
+            (Self::Forbidden, Service::Storage) => s3_error(403, "AccessDenied"),
+            (Self::Empty, Service::Storage) => Response::new(200, EMPTY_LIST),
             (Self::Error, _) => failure(500, "InternalError", "the disk is on fire"),
             (Self::Forbidden, _) => failure(403, "Forbidden", "the account is locked"),
-            (Self::Empty, _)
-                if request.path.ends_with("/db") || request.path.ends_with("/keys") =>
-            {
-                object_not_found(&request.path)
+            (Self::Empty, _) if request.path.ends_with(part) => {
+                object_list("pxc.percona.com/v1", "List", &[])
             }
-            (Self::Empty, _) => object_list("pxc.percona.com/v1", "List", &[]),
+            (Self::Empty, _) => object_not_found(&request.path),
         }
     }
 }
 
-fn assert_needs(command: &[&str], reads: &[Read], is_good_news: fn(&Value) -> bool) {
-    let estate = Estate::healthy([Layout::Manifest; 2], ForgeKind::Gitea);
-    let args = [command, &["--context", "us"]].concat();
-    let healthy = estate.run(&args);
-    assert!(is_good_news(&healthy.json()), "{healthy:?}");
+/// Asserts that `gives_good_news` holds with working servers, and with no fault in any of `reads`.
+fn assert_sweep(
+    api: &Server,
+    storage: &Server,
+    reads: &[Read],
+    gives_good_news: impl Fn() -> bool,
+) {
+    assert!(gives_good_news());
 
     let mut violations = Vec::new();
     for &read in reads {
-        let (name, part) = read;
-        let (_, server) = estate
-            .servers()
-            .into_iter()
-            .find(|(other, _)| *other == name)
-            .unwrap();
+        let (service, part) = read;
+        let server = match service {
+            Service::Kubernetes => api,
+            Service::Storage => storage,
+        };
         for fault in [Fault::Error, Fault::Forbidden, Fault::Empty] {
             if fault == Fault::Empty && [RESTORES, LIFECYCLE_RULES].contains(&read) {
                 continue;
             }
             server.intercept(move |request| {
                 let is_broken = request.target.contains(part);
-                is_broken.then(|| fault.respond(name, request))
+                is_broken.then(|| fault.respond(read, request))
             });
 
-            if is_good_news(&estate.run(&args).json()) {
+            if gives_good_news() {
                 violations.push((part, fault));
             }
             server.intercept(|_| None);
         }
     }
     assert_eq!(violations, []);
+}
+
+/// Sweeps a command for the site `us`, which has no incident.
+fn assert_needs(command: &[&str], reads: &[Read], is_good_news: fn(&Value) -> bool) {
+    let estate = Estate::healthy([Layout::Manifest; 2], ForgeKind::Gitea);
+    let args = [command, &["--context", "us"]].concat();
+    let site = estate.stored.site("us");
+    assert_sweep(&site.api.server, &site.old.s3.server, reads, || {
+        is_good_news(&estate.run(&args).json())
+    });
 }
 
 #[test_with::executable(kustomize || kubectl)]
@@ -125,4 +147,36 @@ fn diagnose() {
         &[CLUSTER, BACKUPS, KEY, DATA],
         |report| report["cause"] == "Healthy" && report["confidence"] == "certain",
     );
+}
+
+#[test]
+fn verify() {
+    let incident = StoredIncident::resumed();
+    incident.add_backup("nightly", "10:20", &BackupFiles::new(100));
+    incident.add_binlog("10:19", "90-120");
+
+    let (api, storage) = (&incident.fixture.api.server, &incident.new.s3.server);
+    let reads = [OWNER, CLUSTER, BACKUPS, KEY, COLLECTOR, PODS, DATA, BINLOGS];
+    assert_sweep(api, storage, &reads, || incident.verify(&[]).code == 0);
+}
+
+#[test]
+fn status() {
+    let stored = StoredSites::resumed();
+    let site = stored.site("us");
+    site.add_backup("first", "10:30", 100);
+    site.add_binlog("11:40", "90-390");
+
+    let args = [
+        "status",
+        "--cluster=us:shop/db",
+        "--read-secrets",
+        "--format=json",
+    ];
+    let reads = [CLUSTER, BACKUPS, KEY, DATA, BINLOGS];
+    assert_sweep(&site.api.server, &stored.new.s3.server, &reads, || {
+        let report = stored.leeward_at("2026-11-22T12:00:00Z", &args).json();
+        let point = &report["incidents"][0]["clock"]["restorable"];
+        point["checked"] == true && point["by_binlogs"] == true
+    });
 }

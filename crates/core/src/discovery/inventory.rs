@@ -52,6 +52,17 @@ impl Inventory {
         self.installations.get(root).map_or_default(Vec::as_slice)
     }
 
+    /// Returns whether a root is, or may be, deployed to several sites or namespaces.
+    pub fn is_deployed_repeatedly(&self, root: &RepoPath) -> bool {
+        let installations = self.installations(root);
+        installations.iter().any(|installation| {
+            let first = &installations[0];
+            installation.is_template
+                || installation.site != first.site
+                || installation.owner.namespace != first.owner.namespace
+        })
+    }
+
     /// Returns whether two roots are known to be deployed to a common site.
     pub fn share_site(&self, root: &RepoPath, other: &RepoPath) -> bool {
         let has_site = |site: &Site| {

@@ -4,6 +4,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{Completeness, Restorability, best_backup};
+use crate::model::evidence::{Conclusion, Evidence, Trust};
 
 /// The result of checking a set of backups. A greater value is worse.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
@@ -38,6 +39,14 @@ impl IntegrityVerdict {
     }
 }
 
+fn to_evidence(backup: &Restorability) -> Evidence {
+    match (backup.unchecked(), &backup.data) {
+        (Some(unchecked), _) => Evidence::Missing(unchecked.message.clone()),
+        (None, Completeness::Uploading) => Evidence::Trusted(Trust::Uploading),
+        (None, _) => Evidence::from_read("a backup", backup.is_complete()),
+    }
+}
+
 impl Assessment {
     /// Takes the backups of one cluster, oldest first. If the cluster `has_newer_backup` than these,
     /// they say nothing about its current data.
@@ -53,10 +62,13 @@ impl Assessment {
 
         let verdict = if has_open_break || needs_upgrade || has_damage {
             IntegrityVerdict::Failed
-        } else if best.is_none() || backups.iter().any(|backup| backup.unchecked().is_some()) {
+        } else if best.is_none() {
             IntegrityVerdict::NotChecked
         } else {
-            IntegrityVerdict::Passed
+            match backups.iter().map(|backup| to_evidence(backup)).collect() {
+                Conclusion::Proven | Conclusion::Trusted(_) => IntegrityVerdict::Passed,
+                Conclusion::Unknown(_) => IntegrityVerdict::NotChecked,
+            }
         };
 
         let newest = (backups.iter()).rfind(|backup| backup.data != Completeness::Uploading);

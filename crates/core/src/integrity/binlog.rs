@@ -9,6 +9,7 @@ use std::collections::BTreeSet;
 use jiff::Timestamp;
 
 use super::GtidSet;
+use crate::model::backup::PitrSpec;
 use crate::model::stored_object::StoredObject;
 
 pub const MAX_GTID_SET_BYTES: usize = 64 << 10;
@@ -69,15 +70,45 @@ fn key_in_folder(folder: &str, name: &str) -> String {
     }
 }
 
-/// Returns when the collector last wrote to a folder, given its binlogs and its GTID cache.
-///
-/// The collector rewrites the cache in every cycle, even if the database is idle. Without a cache,
-/// an idle database looks like a stopped collector, so the result is `None`.
-pub fn last_collector_write(folder: &str, objects: &[StoredObject]) -> Option<Timestamp> {
-    let cache_key = gtid_cache_key(folder);
-    let has_cache = objects.iter().any(|object| object.key == cache_key);
-    let times = objects.iter().filter_map(|object| object.modified_at);
-    times.max().filter(|_| has_cache)
+/// The collector's newest write to a folder.
+#[derive(Debug, Clone, Copy)]
+pub struct CollectorWrite {
+    written_at: Timestamp,
+    has_cache: bool,
+}
+
+/// The state of the collector, as far as its folder shows it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum CollectorState {
+    Writing,
+    /// It has written nothing since this time.
+    Stopped(Timestamp),
+    /// It has stopped, or the database is idle.
+    Silent,
+}
+
+impl CollectorWrite {
+    /// Finds the newest write among the binlogs and the GTID cache of a folder.
+    pub fn find(folder: &str, objects: &[StoredObject]) -> Option<Self> {
+        let cache_key = gtid_cache_key(folder);
+        let times = objects.iter().filter_map(|object| object.modified_at);
+        Some(Self {
+            written_at: times.max()?,
+            has_cache: objects.iter().any(|object| object.key == cache_key),
+        })
+    }
+
+    /// The collector rewrites its cache in every cycle, even if the database is idle. Without a cache,
+    /// an idle database looks like a stopped collector.
+    pub fn state_at(self, now: Timestamp, pitr: &PitrSpec) -> CollectorState {
+        if now <= pitr.upload_deadline(self.written_at) {
+            CollectorState::Writing
+        } else if self.has_cache {
+            CollectorState::Stopped(self.written_at)
+        } else {
+            CollectorState::Silent
+        }
+    }
 }
 
 /// Returns the binlogs that a restore can use, newest first. The recoverer skips a binlog without

@@ -45,8 +45,8 @@ pub(crate) use assessment::Assessment;
 pub use assessment::IntegrityVerdict;
 pub use audit::{Audit, ChunkDownload, Depth, DownloadResult};
 pub use binlog::{
-    BINLOG_TAIL_BYTES, Binlog, MAX_GTID_SET_BYTES, StoredBinlog, binlog_key_prefix,
-    binlog_start_time, gtid_cache_key, last_collector_write, last_event_time, list_binlogs,
+    BINLOG_TAIL_BYTES, Binlog, CollectorState, CollectorWrite, MAX_GTID_SET_BYTES, StoredBinlog,
+    binlog_key_prefix, binlog_start_time, gtid_cache_key, last_event_time, list_binlogs,
 };
 pub(crate) use checked_backups::LocatedGap;
 pub use checked_backups::{CheckedBackup, CheckedBackups};

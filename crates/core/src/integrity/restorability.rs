@@ -39,6 +39,9 @@ pub struct BinlogCheck {
     /// Present if the collector has stopped: the time of its last write to this location.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub collector_stopped_at: Option<Timestamp>,
+    /// Whether the collector is [silent](super::CollectorState::Silent).
+    #[serde(skip)]
+    pub is_collector_silent: bool,
     /// The result.
     #[serde(flatten)]
     pub continuity: Continuity,

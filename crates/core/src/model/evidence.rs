@@ -1,4 +1,4 @@
-//! The rule for good news, which `advance`, `check` and `diagnose` share.
+//! The rule for good news, which `advance`, `check`, `diagnose` and `backups --verify` share.
 //!
 //! A command lists one piece of [`Evidence`] for each read that its claim needs, and collects them
 //! into a [`Conclusion`]. The absence of a problem is no evidence: an empty list proves nothing.
@@ -27,6 +27,10 @@ pub enum Trust {
     Paused,
     /// An upload has not finished, and is not overdue.
     Uploading,
+    /// No binlog has arrived lately, and the bucket has no cache that shows whether the collector runs.
+    IdleDatabase,
+    /// The cluster's folder is deployed several times, and the run reads one of these clusters.
+    OtherInstances,
 }
 
 impl fmt::Display for Trust {
@@ -38,6 +42,8 @@ impl fmt::Display for Trust {
             Self::OtherTool => "what another tool deploys",
             Self::Paused => "the schedule of a paused cluster",
             Self::Uploading => "an upload that is not due yet",
+            Self::IdleDatabase => "that the database has had no write since its last binlog",
+            Self::OtherInstances => "the other clusters from the same folder",
         })
     }
 }
@@ -54,7 +60,7 @@ pub(crate) enum Evidence {
 
 impl Evidence {
     /// Returns the evidence of a read of `subject` that has succeeded if `is_read`.
-    pub(crate) fn of(subject: &str, is_read: bool) -> Self {
+    pub(crate) fn from_read(subject: &str, is_read: bool) -> Self {
         if is_read {
             Self::Read
         } else {
@@ -63,7 +69,7 @@ impl Evidence {
     }
 }
 
-/// What the evidence allows a command to say, if it has found no problem.
+/// The strongest claim that a command may make if it has found no problem.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Conclusion {
     Proven,
@@ -110,7 +116,7 @@ mod tests {
     #[test]
     fn a_claim_is_only_as_good_as_its_weakest_evidence() {
         let trusted = Evidence::Trusted(Trust::NoKeys);
-        let missing = Evidence::of("the Restores", false);
+        let missing = Evidence::from_read("the Restores", false);
         let unknown = |reason: &str| Conclusion::Unknown(reason.to_owned());
 
         for (evidence, expected) in [

@@ -172,7 +172,7 @@ impl Progress {
 pub enum ProtectionState {
     /// Every condition holds, and leeward has read the newest backup in its bucket.
     Protected,
-    /// The operator reports success and no condition is known to fail, but the backup was not read.
+    /// The operator reports success and no condition is known to fail, but one is taken on trust.
     Reported,
     /// A condition does not hold.
     Unprotected,
@@ -192,7 +192,8 @@ impl ProtectionState {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Protection {
     /// Whether the cluster is protected.
-    pub state: ProtectionState,
+    // The field is private, so that only `from_evidence` can give good news.
+    state: ProtectionState,
     /// The evidence, for people.
     pub message: String,
     /// Since when the cluster has not been protected, at the latest. Null if it is, or if the team has
@@ -205,6 +206,10 @@ pub struct Protection {
 }
 
 impl Protection {
+    pub fn state(&self) -> ProtectionState {
+        self.state
+    }
+
     pub fn unprotected(message: impl Into<String>) -> Self {
         Self::new(ProtectionState::Unprotected, message)
     }

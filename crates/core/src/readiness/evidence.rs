@@ -36,8 +36,8 @@ impl Question {
     }
 }
 
-/// Turns each check of one cluster that has not run into `CannotTell`, unless it may be taken on trust.
-/// Returns what is taken on trust. An answer that already has a problem stays as it is.
+/// Turns each skipped check of one cluster into `CannotTell`, unless it has a [`Trust`] that applies.
+/// Returns those reasons. The checks of a question that already has a problem stay as they are.
 pub(crate) fn require_evidence(
     results: &mut Vec<CheckResult>,
     waived: WaivedReads,

@@ -42,7 +42,9 @@ pub use failover::{
 };
 pub use health::Health;
 pub use new_key::{KeyRehearsal, has_key_settings};
-pub use restore::{RestoreFacts, check_past_restores, check_paused_binlogs, check_uploads};
+pub use restore::{
+    RestoreFacts, check_other_instances, check_past_restores, check_paused_binlogs, check_uploads,
+};
 pub use restore_rehearsal::{RestoreRehearsal, judge_spelling};
 pub(crate) use result::Question;
 pub use result::{CheckKind, CheckResult, Readiness};
@@ -50,7 +52,7 @@ pub(crate) use schedule::{NextRun, ScheduleHistory, check_any_schedule};
 pub use schedule::{check_backup_age, check_schedules, missing_schedule};
 pub(crate) use shared_folders::FolderUser;
 pub use shared_folders::{FolderConflicts, SharedFolders};
-pub use silence::{ExpectedActivity, UploadSample};
+pub use silence::{ExpectedActivity, UploadSample, Uploads};
 pub use source::{check_source, warn_assumed_source};
 pub use storage_class::check_storage_class;
 pub(crate) use storage_class::find_storage_class;

@@ -9,6 +9,7 @@ use crate::model::evidence::Trust;
 use crate::model::finding::ids;
 use crate::model::incident::Incident;
 use crate::model::observed::{BackupObject, ClusterState, RestoreObject};
+use crate::model::path::RepoPath;
 use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand};
 
 /// The live state of one cluster.
@@ -89,6 +90,10 @@ impl RestoreFacts<'_> {
             return check
                 .cannot_tell("the cluster is in state `error`, so uploads of binlogs may fail");
         }
+        if binlogs.is_collector_silent {
+            let message = format!("{}, but none has arrived lately", binlogs.describe());
+            return check.trusted(Trust::IdleDatabase, message);
+        }
         check.ready(binlogs.describe())
     }
 }
@@ -118,6 +123,20 @@ pub fn check_past_restores(
     );
     let result = check.not_ready("backup-missing", message);
     Some(result.hint("take a full backup, as the next run of `advance` does"))
+}
+
+/// Returns the result for the other clusters from a folder that is deployed several times. leeward reads
+/// only one of them, which is enough only if the user has limited the run to one site.
+pub fn check_other_instances(root: &RepoPath, is_limited_to_site: bool) -> CheckResult {
+    let check = CheckKind::Backup;
+    let message =
+        format!("`{root}` is deployed several times, and leeward reads only one of these clusters");
+    if is_limited_to_site {
+        return check.trusted(Trust::OtherInstances, message);
+    }
+    check.not_checked(message).hint(format!(
+        "give each site a folder of its own with a kustomization that includes `{root}`, and set the context of its cluster in leeward.yaml"
+    ))
 }
 
 /// Returns a problem if the collector has stopped, or has not reached the newest `backup` in time.

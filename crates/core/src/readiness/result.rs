@@ -154,7 +154,7 @@ impl CheckKind {
         self.result(Readiness::NotChecked, message)
     }
 
-    /// Returns the result of a check that was left out for a reason that need not raise an alarm.
+    /// Returns the result of a check that was skipped because of `trust`. It raises no alarm.
     pub fn trusted(self, trust: Trust, message: impl Into<String>) -> CheckResult {
         CheckResult {
             trust: Some(trust),

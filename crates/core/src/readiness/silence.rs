@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use jiff::Timestamp;
 
 use super::schedule::{NextRun, ScheduleHistory};
-use crate::integrity::{binlog_key_prefix, gtid_cache_key, last_collector_write};
+use crate::integrity::{CollectorState, CollectorWrite, binlog_key_prefix, gtid_cache_key};
 use crate::model::backup::{BackupSpec, PitrSpec, Storage};
 use crate::model::observed::{BackupObject, ClusterState};
 use crate::model::stored_object::StoredObject;
@@ -68,6 +68,17 @@ impl<'a> ExpectedActivity<'a> {
     }
 }
 
+/// The state of the uploads to a binlog folder.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Uploads {
+    /// Binlogs arrive, or none is due.
+    InOrder,
+    /// The collector is [silent](CollectorState::Silent).
+    Silent,
+    /// Binlogs are due and do not arrive. The value describes the problem.
+    Missing(String),
+}
+
 /// A part of a binlog folder that is small enough to list in every run.
 pub struct UploadSample<'a> {
     pub folder: &'a str,
@@ -88,14 +99,61 @@ impl UploadSample<'_> {
             .collect()
     }
 
-    /// Returns whether the listed `objects` leave no reason to read the whole folder.
-    pub fn shows_uploads(&self, objects: &[StoredObject]) -> bool {
-        let has_stopped = last_collector_write(self.folder, objects)
-            .is_some_and(|time| self.pitr.upload_deadline(time) < self.now);
+    /// Judges the listed `objects`. Returns `None` if only the whole folder can show the state.
+    pub fn judge(&self, objects: &[StoredObject]) -> Option<Uploads> {
         let binlogs = binlog_key_prefix(self.folder);
         let follows_backup = objects.iter().any(|object| {
             object.key.starts_with(&binlogs) && object.modified_at >= Some(self.backup_ended_at)
         });
-        follows_backup && !has_stopped
+        let last_write = CollectorWrite::find(self.folder, objects).filter(|_| follows_backup)?;
+        match last_write.state_at(self.now, self.pitr) {
+            CollectorState::Writing => Some(Uploads::InOrder),
+            CollectorState::Silent => Some(Uploads::Silent),
+            CollectorState::Stopped(_) => None,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn only_a_recent_write_shows_that_the_collector_runs() {
+        let at = |time: &str| {
+            format!("2026-11-22T{time}:00Z")
+                .parse::<Timestamp>()
+                .unwrap()
+        };
+        let spec = BackupSpec::from_value(&json!({"pitr": {"enabled": true}})).unwrap();
+        let sample = UploadSample {
+            folder: "db",
+            pitr: &spec.pitr,
+            backup_ended_at: at("03:00"),
+            now: at("10:00"),
+        };
+
+        let (binlog, cache) = ("db/binlog_1_a", "db/gtid-binlog-cache.json");
+        for (writes, expected) in [
+            (vec![(binlog, "09:59")], Some(Uploads::InOrder)),
+            (
+                vec![(binlog, "04:00"), (cache, "09:59")],
+                Some(Uploads::InOrder),
+            ),
+            (vec![(binlog, "04:00")], Some(Uploads::Silent)),
+            (vec![(binlog, "04:00"), (cache, "04:00")], None),
+            (vec![(binlog, "02:00"), (cache, "09:59")], None),
+        ] {
+            let to_object = |&(key, time): &(&str, &str)| StoredObject {
+                key: key.to_owned(),
+                modified_at: Some(at(time)),
+                size: 1,
+                etag: None,
+            };
+            let objects: Vec<StoredObject> = writes.iter().map(to_object).collect();
+            assert_eq!(sample.judge(&objects), expected, "{writes:?}");
+        }
     }
 }

@@ -98,7 +98,7 @@ pub(super) fn watch(
             // the live object records it. So override its verdict if the entry shows that a person
             // has to act.
             Some(verdict)
-                if verdict.state.is_good() && entry.state == AdvanceState::NeedsPerson =>
+                if verdict.state().is_good() && entry.state == AdvanceState::NeedsPerson =>
             {
                 Protection::unprotected(&entry.progress.message)
             }

@@ -58,6 +58,8 @@ pub(crate) struct RehearsedCluster {
     pub(crate) cluster: Cluster,
     pub(crate) display_name: String,
     pub(crate) provenance: Provenance,
+    /// Whether its folder is deployed several times.
+    pub(crate) has_other_instances: bool,
     pub(crate) merged_incidents: Vec<Incident>,
     /// The incidents that have no merged stage.
     pub(crate) proposed_incidents: Vec<Incident>,
@@ -279,6 +281,7 @@ fn describe_clusters(
             cluster: cluster.clone(),
             display_name: state.display_name(&cluster.id),
             provenance: provenances[&cluster.id].clone(),
+            has_other_instances: state.inventory.is_deployed_repeatedly(&cluster.id.root),
             merged_incidents: overlays
                 .iter()
                 .map(|overlay| overlay.incident.clone())

@@ -9,9 +9,9 @@ use std::rc::Rc;
 use jiff::Timestamp;
 use leeward_adapters::s3::Bucket;
 use leeward_core::integrity::{
-    BINLOG_TAIL_BYTES, BackupPosition, BinlogCheck, BinlogComparison, Continuity, GtidSet,
-    PairedBinlogs, Recoverer, Restorability, StoredBinlog, Unchecked, gtid_cache_key,
-    last_collector_write, last_event_time,
+    BINLOG_TAIL_BYTES, BackupPosition, BinlogCheck, BinlogComparison, CollectorWrite, Continuity,
+    GtidSet, PairedBinlogs, Recoverer, Restorability, StoredBinlog, Unchecked, gtid_cache_key,
+    last_event_time,
 };
 use leeward_core::model::live::RequestError;
 
@@ -38,7 +38,7 @@ struct FolderReader {
     shared_until: Option<Timestamp>,
     /// `None` before the first comparison.
     sets: Option<GtidSetReader>,
-    last_collector_write: Option<Timestamp>,
+    last_collector_write: Option<CollectorWrite>,
     /// The time of the last event by the key of the binlog.
     end_times: BTreeMap<String, Timestamp>,
 }
@@ -99,8 +99,8 @@ impl BinlogFolder {
         folder
     }
 
-    /// Returns when the collector last wrote to the folder, if a comparison has shown that.
-    pub(super) fn last_collector_write(&self) -> Option<Timestamp> {
+    /// Returns the collector's newest write to the folder, if a comparison has shown one.
+    pub(super) fn last_collector_write(&self) -> Option<CollectorWrite> {
         match &self.reader {
             Ok(reader) => reader.last_collector_write,
             // The comparison has reported the error.
@@ -145,6 +145,7 @@ impl BinlogFolder {
             storage: self.storage.clone(),
             active: self.is_active,
             collector_stopped_at: None,
+            is_collector_silent: false,
             continuity,
         }
     }
@@ -188,7 +189,7 @@ impl FolderReader {
                 let sets = GtidSetReader::start(&self.bucket, &self.folder, backup_started_at)?;
                 let mut objects = self.bucket.list(&gtid_cache_key(&self.folder))?;
                 objects.extend(sets.listing.last_written.clone());
-                self.last_collector_write = last_collector_write(&self.folder, &objects);
+                self.last_collector_write = CollectorWrite::find(&self.folder, &objects);
                 unread.insert(sets)
             }
         };

@@ -8,7 +8,9 @@ use jiff::Timestamp;
 use leeward_adapters::s3::{Bucket, TimeLimits};
 use leeward_core::advance::controller::Presence;
 use leeward_core::drill::BackupEvidence;
-use leeward_core::integrity::{Completeness, Continuity, Restorability, RestoreVersions};
+use leeward_core::integrity::{
+    CollectorState, Completeness, Continuity, Restorability, RestoreVersions,
+};
 use leeward_core::model::backup::Storage;
 use leeward_core::model::live::{ErrorReason, RequestError};
 use leeward_core::model::observed::BackupObject;
@@ -120,8 +122,11 @@ impl BackupChecker {
             && let Some(check) = result.binlogs.iter_mut().find(|check| check.active)
         {
             let last_write = self.binlog_folders[&check.storage].last_collector_write();
-            check.collector_stopped_at =
-                last_write.filter(|time| cluster.spec.pitr.upload_deadline(*time) < listed_at);
+            match last_write.map(|write| write.state_at(listed_at, &cluster.spec.pitr)) {
+                Some(CollectorState::Stopped(time)) => check.collector_stopped_at = Some(time),
+                Some(CollectorState::Silent) => check.is_collector_silent = true,
+                Some(CollectorState::Writing) | None => {}
+            }
         }
         result
     }

@@ -18,7 +18,7 @@ impl Reconciler<'_> {
     /// Adds two times to the verdict: since when the cluster has not been protected, and when its
     /// last backup ended. Also lists the annotations that record the first time for later runs.
     pub(super) fn add_times_to_verdict(&mut self) {
-        let is_good = self.decision.protection.state.is_good();
+        let is_good = self.decision.protection.state().is_good();
         let since = (!is_good && !self.is_chosen()).then(|| self.find_beginning());
         self.decision.deadline.records = self.list_records(since);
 
@@ -40,7 +40,7 @@ impl Reconciler<'_> {
             return Ok(());
         }
 
-        let verdict = if self.decision.protection.state == ProtectionState::Unknown {
+        let verdict = if self.decision.protection.state() == ProtectionState::Unknown {
             "the protection has been unknown"
         } else {
             "not protected"
@@ -190,7 +190,7 @@ impl Reconciler<'_> {
         let commands = self.cluster.commands;
         let facts = &self.cluster.facts;
         let has_unread_data = facts.stored_data.as_ref().is_some_and(|stored| {
-            stored.backup != Ok(Presence::Readable) || stored.binlog_problem.is_err()
+            stored.backup != Ok(Presence::Readable) || stored.uploads.is_err()
         });
 
         let restore = self.find_unprotected_restore();

@@ -3,23 +3,24 @@
 use super::reconciler::Reconciler;
 use super::{Fact, Presence};
 use crate::model::evidence::{Conclusion, Evidence, Trust};
-use crate::readiness::Health;
+use crate::readiness::{Health, Uploads};
 
 impl Reconciler<'_> {
-    /// Returns what may be said about a cluster that has no known risk.
+    /// Returns the conclusion from all reads about a cluster that has no known risk.
     pub(super) fn weigh_evidence(&self) -> Result<Conclusion, Fact> {
         if self.live.state.is_paused {
             return Ok(Conclusion::Unknown("the cluster is paused".to_owned()));
         }
 
         let facts = &self.cluster.facts;
-        let has_unread_jobs = matches!(facts.backup_jobs, Some(Err(_)));
+        let has_read_restores = matches!(facts.restores, Some(Ok(_)));
         let mut evidence = self.list_storage_evidence();
         evidence.extend(self.list_data_evidence()?);
-        evidence.extend([
-            Evidence::of("the Restores", matches!(facts.restores, Some(Ok(_)))),
-            Evidence::of("the Jobs of the running Backups", !has_unread_jobs),
-        ]);
+        evidence.push(Evidence::from_read("the Restores", has_read_restores));
+        evidence.extend(self.list_job_evidence()?);
+        if self.cluster.has_other_instances {
+            evidence.push(Evidence::Trusted(Trust::OtherInstances));
+        }
         Ok(evidence.into_iter().collect())
     }
 
@@ -35,7 +36,7 @@ impl Reconciler<'_> {
             .filter(|storage| may_probe && storage.kind() == "s3")
             .map(|storage| {
                 let is_probed = self.cluster.health(&storage.name) != Health::NotProbed;
-                Evidence::of(&storage.name, is_probed)
+                Evidence::from_read(&storage.name, is_probed)
             })
             .collect()
     }
@@ -52,9 +53,12 @@ impl Reconciler<'_> {
         let backup = if stored.backup.is_ok() && self.newest_readable_backup().is_none() {
             Evidence::Trusted(Trust::Unsupported)
         } else {
-            Evidence::of("the newest backup", stored.backup == Ok(Presence::Readable))
+            Evidence::from_read("the newest backup", stored.backup == Ok(Presence::Readable))
         };
-        let binlogs = Evidence::of("the binlogs", stored.binlog_problem.is_ok());
+        let binlogs = match &stored.uploads {
+            Ok(Uploads::Silent) => Evidence::Trusted(Trust::IdleDatabase),
+            uploads => Evidence::from_read("the binlogs", *uploads == Ok(Uploads::InOrder)),
+        };
         Ok(vec![backup, binlogs])
     }
 }

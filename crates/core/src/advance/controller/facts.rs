@@ -12,7 +12,7 @@ use crate::model::finding::Finding;
 use crate::model::incident::{Action, Stage};
 use crate::model::observed::{JobState, PodState, RestoreObject};
 use crate::model::setting::SuggestedSetting;
-use crate::readiness::{OutageRehearsal, TargetCandidate};
+use crate::readiness::{OutageRehearsal, TargetCandidate, Uploads};
 use crate::report::{DiagnosisReport, PullRequestStatus};
 use crate::suggestion::Hint;
 use crate::verify::Verdict;
@@ -280,13 +280,20 @@ pub(super) fn is_bucket_fault(cause: Cause) -> bool {
 pub struct StoredData {
     /// The state of the requested Backup.
     pub backup: Result<Presence, String>,
-    /// The problem, if binlogs are expected and do not arrive.
-    pub binlog_problem: Result<Option<String>, String>,
+    pub uploads: Result<Uploads, String>,
 }
 
 impl StoredData {
     pub(super) fn is_backup_gone(&self) -> bool {
         self.backup == Ok(Presence::Gone)
+    }
+
+    /// Describes the problem if binlogs are due and do not arrive.
+    pub(super) fn binlog_problem(&self) -> Option<String> {
+        match &self.uploads {
+            Ok(Uploads::Missing(problem)) => Some(problem.clone()),
+            Ok(Uploads::InOrder | Uploads::Silent) | Err(_) => None,
+        }
     }
 }
 

@@ -63,6 +63,8 @@ pub struct ObservedCluster<'a> {
     pub placement: Placement,
     /// False if another tool deploys the cluster. leeward creates nothing for it then.
     pub is_managed: bool,
+    /// Whether its folder is deployed several times. The run reads one of these clusters.
+    pub has_other_instances: bool,
     /// The backup settings in Git.
     pub declared: &'a BackupSpec,
     pub incidents: &'a [OpenIncident],

@@ -321,7 +321,7 @@ impl<'a> Reconciler<'a> {
 
         // Until a stage has its backup, the earlier data may need a key that no longer works.
         if self.is_settled() && !stored.is_backup_gone() {
-            if let Err(reason) = &stored.binlog_problem {
+            if let Err(reason) = &stored.uploads {
                 self.name_unchecked(Level::Warn, "the binlogs", reason);
             }
             if let Err(reason) = &stored.backup {

@@ -6,6 +6,7 @@ use super::reconciler::Reconciler;
 use super::risk::Risk;
 use super::verdict::MAX_OPERATOR_DELAY;
 use super::{BackupJob, Fact};
+use crate::model::evidence::Evidence;
 use crate::model::observed::{BackupObject, PodState};
 use crate::model::symptoms::MAX_START_DELAY;
 use crate::verify::PodHealth;
@@ -23,6 +24,25 @@ impl<'a> Reconciler<'a> {
             }
         }
         Ok(None)
+    }
+
+    /// Returns the evidence that the running Backups make progress. The operator creates a Job
+    /// within seconds, and again if it is deleted.
+    pub(super) fn list_job_evidence(&self) -> Result<Vec<Evidence>, Fact> {
+        let is_unread = matches!(self.cluster.facts.backup_jobs, Some(Err(_)));
+        let mut evidence = vec![Evidence::from_read(
+            "the Jobs of the running Backups",
+            !is_unread,
+        )];
+        for backup in self.live.backups {
+            let is_job_due = backup.has_active_job()
+                && has_lasted(backup.meta.created_at, MAX_OPERATOR_DELAY, self.run.now);
+            if is_job_due && self.find_job(backup)?.is_none() {
+                let reason = format!("the running Backup `{}` has no Job", backup.meta.name);
+                evidence.push(Evidence::Missing(reason));
+            }
+        }
+        Ok(evidence)
     }
 
     /// Returns `None` if the Backup is not running, or if its Job does not exist or was not read.
@@ -46,13 +66,14 @@ impl<'a> Reconciler<'a> {
     }
 }
 
+/// Returns whether a state has lasted for `limit`. It has if its start is unknown.
+fn has_lasted(since: Option<Timestamp>, limit: SignedDuration, now: Timestamp) -> bool {
+    since.is_none_or(|since| now.duration_since(since) >= limit)
+}
+
 fn check_job<'a>(backup: &'a BackupObject, job: &BackupJob, now: Timestamp) -> Option<Risk<'a>> {
-    // There is no wait if it is unknown when a fault began.
-    let has_lasted = |since: Option<Timestamp>, limit| {
-        since.is_none_or(|since| now.duration_since(since) >= limit)
-    };
     if job.state.is_finished() {
-        let is_overdue = has_lasted(job.state.finished_at, MAX_OPERATOR_DELAY);
+        let is_overdue = has_lasted(job.state.finished_at, MAX_OPERATOR_DELAY, now);
         return is_overdue.then_some(Risk::ResultMissing(backup));
     }
 
@@ -63,7 +84,7 @@ fn check_job<'a>(backup: &'a BackupObject, job: &BackupJob, now: Timestamp) -> O
         } else {
             MAX_START_DELAY
         };
-        pod.phase == "Pending" && has_lasted(pod.meta.created_at, limit)
+        pod.phase == "Pending" && has_lasted(pod.meta.created_at, limit, now)
     };
     let mut overdue = job.pods.iter().filter(is_overdue);
     let pod = overdue.find_map(PodHealth::find_start_failure)?;

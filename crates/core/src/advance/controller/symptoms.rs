@@ -2,6 +2,7 @@
 
 use jiff::Timestamp;
 
+use super::StoredData;
 use super::reconciler::{Interrupt, Reconciler};
 use crate::integrity::OPERATOR_SELECTOR;
 use crate::model::backup::Storage;
@@ -126,7 +127,7 @@ impl<'a> Reconciler<'a> {
         // Binlogs cannot continue a backup that is gone.
         let stored = self.stored_data()?;
         let stored = stored.filter(|stored| !stored.is_backup_gone() && !self.has_just_recovered());
-        let problem = stored.and_then(|stored| stored.binlog_problem.clone().ok()?);
+        let problem = stored.and_then(StoredData::binlog_problem);
         Ok(problem.map(|problem| {
             let meta = &self.live.state.meta;
             let logs = SuggestedCommand::kubectl("logs")

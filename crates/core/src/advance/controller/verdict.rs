@@ -5,7 +5,7 @@ use jiff::SignedDuration;
 use super::protection::describe_difference;
 use super::reconciler::Reconciler;
 use super::risk::Risk;
-use super::{Fact, Presence};
+use super::{Fact, Presence, StoredData};
 use crate::diagnose::Cause;
 use crate::integrity::Restorability;
 use crate::lifecycle::Rollout;
@@ -106,7 +106,7 @@ impl<'a> Reconciler<'a> {
             risks.extend(self.check_coverage());
             risks.extend(self.find_binlog_gap().map(Risk::BinlogGap));
             risks.extend(self.find_damage());
-            let problem = stored.and_then(|stored| stored.binlog_problem.clone().ok()?);
+            let problem = stored.and_then(StoredData::binlog_problem);
             risks.extend(problem.map(Risk::BinlogsMissing));
         }
         risks.extend(self.check_settings());

@@ -39,9 +39,9 @@ pub(in crate::diagnose) fn review_health(
 fn list_evidence(observed: &Observed) -> [Evidence; 3] {
     let cluster = match &observed.cluster {
         Some(cluster) if cluster.is_paused => Evidence::Missing("the cluster is paused".to_owned()),
-        cluster => Evidence::of("the cluster", cluster.is_some()),
+        cluster => Evidence::from_read("the cluster", cluster.is_some()),
     };
-    let backups = Evidence::of("the Backups", !observed.failed_to_read(BACKUPS_LABEL));
+    let backups = Evidence::from_read("the Backups", !observed.failed_to_read(BACKUPS_LABEL));
 
     // A diagnosis answers whether backups run, so unread data only lowers its confidence.
     let mut checked = observed.checked_backups.iter();

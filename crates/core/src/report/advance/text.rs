@@ -46,7 +46,7 @@ impl Report for AdvanceOutcome {
 
     fn heading(&self) -> String {
         let mut clusters = self.protection.iter();
-        if clusters.any(|cluster| cluster.verdict.state == ProtectionState::Unprotected) {
+        if clusters.any(|cluster| cluster.verdict.state() == ProtectionState::Unprotected) {
             return format!("Backups: not protected, {}", self.report.state.as_str());
         }
         self.report.heading()
@@ -153,7 +153,7 @@ fn write_verdicts(
     ] {
         let clusters = verdicts
             .iter()
-            .filter(|cluster| cluster.verdict.state == state);
+            .filter(|cluster| cluster.verdict.state() == state);
         let rows: Vec<Row<'_>> = clusters
             .clone()
             .map(|cluster| (&cluster.name, &cluster.verdict.message))
@@ -200,7 +200,7 @@ fn describe_times(verdicts: &[&Protection], now: Timestamp) -> Option<String> {
 fn describe_idle(clusters: &[&ClusterProgress], verdicts: &[ClusterProtection]) -> String {
     let is_elsewhere = |cluster: &&&ClusterProgress| cluster.progress.reason == Reason::OtherSite;
     let elsewhere = clusters.iter().filter(is_elsewhere).count();
-    let is_good = |cluster: &ClusterProtection| cluster.verdict.state.is_good();
+    let is_good = |cluster: &ClusterProtection| cluster.verdict.state().is_good();
     let summary = if verdicts.iter().all(is_good) {
         "Nothing to do."
     } else if verdicts

@@ -10,7 +10,7 @@ use leeward_core::model::finding::{Finding, ids};
 use leeward_core::model::incident::Stage;
 use leeward_core::model::observed::{BackupObject, BackupState, RestoreObject};
 use leeward_core::readiness::{
-    Health, OutageRehearsal, ProvenRecovery, RehearsalError, unchecked_target,
+    Health, OutageRehearsal, ProvenRecovery, RehearsalError, Uploads, unchecked_target,
 };
 use leeward_core::verify::{Check, CheckName, Verdict};
 use serde_json::json;
@@ -51,7 +51,7 @@ impl World {
                         Some(Fate::Lost) => Presence::Gone,
                         _ => Presence::Readable,
                     }),
-                    binlog_problem: Ok(None),
+                    uploads: Ok(Uploads::InOrder),
                 });
             }
             Fact::Restores => {

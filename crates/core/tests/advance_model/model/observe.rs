@@ -129,6 +129,7 @@ impl World {
             name: cluster.site,
             placement: Placement::new(SiteId::Context(Some(cluster.site.to_owned()))),
             is_managed: true,
+            has_other_instances: false,
             declared: cluster.git().spec(),
             incidents,
             live: Some(ClusterObjects {
