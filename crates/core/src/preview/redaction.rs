@@ -78,7 +78,7 @@ impl PreviewRedactor {
 
         change
             .texts_mut()
-            .for_each(|text| *text = self.redactor.redact(text));
+            .for_each(|text| *text = self.redactor.redact_field_name(text));
     }
 
     /// Redacts every text and number in a value of a Secret.
@@ -193,6 +193,32 @@ mod tests {
             redactor.redact_findings(&mut findings);
             assert_eq!(findings[0].message, expected);
         }
+    }
+
+    #[test]
+    fn keeps_an_ordinary_word_in_the_name_of_a_field() {
+        let passwords = json!({"a": "backup", "b": "storage", "c": "hunter2"});
+        let secret = json!({"apiVersion": "v1", "kind": "Secret", "stringData": passwords});
+        let redactor =
+            PreviewRedactor::from_objects([&secret].into_iter(), &SecretReading::NotRead);
+        let object = Object::new(json!({"apiVersion": "v1", "kind": "ConfigMap"}));
+        let value = json!({"backup": true, "storageName": "storage", "hunter2": true});
+        let mut origins = Origins::default();
+        origins.add_prediction(&value, crate::model::helm::UnreadValues::default());
+        let mut change = FieldChange {
+            pointer: "/spec/backup/storages".to_owned(),
+            path: "spec.backup.hunter2".to_owned(),
+            before: None,
+            after: Some(value),
+            changed_by: None,
+        };
+
+        redactor.redact_change(&object.id, &mut change, &origins);
+
+        assert_eq!(change.pointer, "/spec/backup/storages");
+        assert_eq!(change.path, "spec.backup.***");
+        let expected = json!({"backup": true, "storageName": "***", "***": true});
+        assert_eq!(change.after, Some(expected));
     }
 
     #[test]

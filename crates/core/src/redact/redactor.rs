@@ -11,7 +11,7 @@ use super::encoding::{decodings, encodings};
 use super::fields::collect_all_words;
 use super::find::SecretFinder;
 use super::line::redact_lines;
-use super::prose::find_prose;
+use super::prose::{find_name_parts, find_prose};
 use super::secrets::{is_secret, secret_values};
 use super::{MIN_SECRET_LENGTH, REDACTED, helm_values, line, secrets};
 
@@ -77,6 +77,18 @@ impl Redactor {
         line::redact_userinfo(&self.replace_known(text, &prose))
     }
 
+    /// Redacts the name or the path of a field, but keeps its [ordinary words](super::prose).
+    pub(crate) fn redact_field_name(&self, name: &str) -> String {
+        let words = self
+            .known_secrets
+            .as_ref()
+            .map_or_default(|_| find_name_parts(name));
+        if words.first() == Some(&(0..name.len())) {
+            return name.to_owned();
+        }
+        line::redact_userinfo(&self.replace_known(name, &words))
+    }
+
     /// Redacts the output of another program, including anything that only looks like a credential.
     pub(crate) fn redact_external_output(&self, text: &str) -> String {
         redact_lines(&self.replace_known(text, &[]))
@@ -125,7 +137,7 @@ impl Redactor {
             Value::Object(fields) => Value::Object(
                 fields
                     .iter()
-                    .map(|(key, value)| (self.redact(key), self.redact_json(value)))
+                    .map(|(key, value)| (self.redact_field_name(key), self.redact_json(value)))
                     .collect(),
             ),
             _ => value.clone(),
