@@ -56,7 +56,7 @@ impl Revisions {
 /// Resolves both revisions, and merges them if the base branch has newer commits.
 ///
 /// # Errors
-/// Fails if a revision is missing. Without an explicit base, also fails if there is nothing to
+/// Fails if a revision is missing, or if the only changes are uncommitted. Without an explicit base, also fails if there is nothing to
 /// merge.
 pub(super) fn resolve_revisions(
     repository: &Repository,
@@ -64,6 +64,13 @@ pub(super) fn resolve_revisions(
 ) -> anyhow::Result<Revisions> {
     let head = repository.head(request.head.as_deref())?;
     let base_tip = repository.base(request.repository.base.as_deref())?;
+    if request.head.is_none() && head.commit == base_tip.commit && repository.has_modified_files() {
+        let message = "your changes are not committed, and a preview compares commits";
+        return Err(refused(message)
+            .hint("commit your changes on a new branch")
+            .into());
+    }
+
     let merge_base = repository.merge_base(&base_tip.commit, &head.commit)?;
     // The histories are unrelated, or the base already contains the head.
     let has_nothing_to_merge = merge_base
@@ -97,10 +104,6 @@ pub(super) fn resolve_revisions(
             "`{}` has no changes that `{}` does not have",
             head.name, base_tip.name
         );
-        if request.head.is_none() && repository.has_modified_files() {
-            let hint = "commit your changes, because a preview compares commits";
-            return Err(refused(message).hint(hint).into());
-        }
         let branch = match repository.leeward_branches()?.as_slice() {
             [(only, tip)] if !repository.is_ancestor(tip, &base_tip.commit)? => only.into(),
             _ => placeholder("BRANCH"),

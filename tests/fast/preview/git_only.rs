@@ -110,9 +110,11 @@ fn a_root_of_an_unknown_site_is_not_compared_with_the_current_context() {
 #[test]
 fn uncommitted_changes_are_named_as_missing_from_the_preview() {
     let repo = TwoSites::new(CONTEXTS).repo;
-    repo.add_remote("origin");
     repo.git(&["switch", "-q", "-c", "change"]);
-    let preview = || repo.leeward(&["preview", "--git-only"]).stderr;
+    let preview = || {
+        repo.leeward(&["preview", "--base=main", "--git-only"])
+            .stderr
+    };
 
     repo.replace(MANIFEST, "keep: 3", "keep: 5");
     assert!(preview().contains("commit your changes"), "{}", preview());
