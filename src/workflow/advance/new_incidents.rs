@@ -8,6 +8,7 @@ use leeward_core::advance::controller::{
     ChosenTarget, DiagnosisRef, IncidentChoice, IncidentPlan, NewIncident, RescueGroup, Review,
     Step, recommend_move,
 };
+use leeward_core::diagnose::TrackRecord;
 use leeward_core::model::duration::format_time;
 use leeward_core::model::incident::Stage;
 use leeward_core::readiness::TargetObstacle;
@@ -145,6 +146,14 @@ fn describe_diagnosis(observer: &Observer<'_>, reference: &DiagnosisRef) -> Opti
         sentences.push(format!(
             "Its last good backup there is from {}.",
             format_time(time)
+        ));
+    }
+    if diagnosed.track_record == Some(TrackRecord::Changed)
+        && let Some(repair) = &diagnosed.repair
+    {
+        sentences.push(format!(
+            "`{}` was changed before the first failure.",
+            repair.field.as_str()
         ));
     }
     if diagnosed.key == Some(KeyState::Replaced) {

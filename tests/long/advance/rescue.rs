@@ -49,7 +49,7 @@ fn a_wrong_port_is_repaired() {
 
 #[test_with::executable(kustomize || kubectl)]
 #[test]
-fn a_mistyped_host_is_named_together_with_the_former_one() {
+fn a_mistyped_host_is_named_as_a_change() {
     let mut world = World::healthy();
     world.pass_minutes(5);
     (world.person).replace(MANIFEST, &world.old.url(), "http://127.0.0.2:1");
@@ -61,11 +61,10 @@ fn a_mistyped_host_is_named_together_with_the_former_one() {
     let report = world.advance();
 
     assert_eq!(report.state(), "needs-person", "{:#}", report.0);
-    let text = report.0.to_string();
+    let diagnosis = report.0["steps"][0]["message"].as_str().unwrap();
     assert!(
-        text.contains("the address of `old` is now `127.0.0.2:1`, and the repair would change it to `127.0.0.1:"),
-        "{:#}",
-        report.0
+        diagnosis.ends_with("`s3.endpointUrl` was changed before the first failure."),
+        "{diagnosis}"
     );
 }
 
