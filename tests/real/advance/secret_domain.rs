@@ -24,6 +24,8 @@ use crate::verify_failures::recovery::GitOpsController;
 
 /// The start of the only command that a pull request offers for the time before its merge.
 const WITHDRAW: &str = "leeward withdraw ";
+/// The only hint that is no command. The testbed's storages use plain HTTP.
+const USE_HTTPS: &str = "give the target an `https://` endpoint";
 /// The exit code for an unsafe plan.
 const REFUSED: i32 = 3;
 
@@ -107,7 +109,7 @@ impl Reader {
         }
 
         for command in commands {
-            if self.commands.insert(command.clone()) {
+            if command != USE_HTTPS && self.commands.insert(command.clone()) {
                 self.run(env, &command, &report);
             }
         }

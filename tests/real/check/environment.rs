@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use crate::support::exit_code::{FOUND, SUCCESS};
 use crate::support::readiness::{problems, site_entry};
 use crate::support::repo::Run;
-use crate::support::stored_backup::{BackupFiles, binlog};
+use crate::support::stored_backup::{BackupFiles, binlog, gtid_cache};
 use crate::support::two_sites::{CLUSTER, NO_CONTEXTS, SITES, TwoSites, merge_kubeconfigs};
 use crate::testbed::certificate::{TestCa, Validity};
 use crate::testbed::kubernetes::ControlPlane;
@@ -188,6 +188,15 @@ impl<'a> CheckEnv<'a> {
         let start = in_minutes(-minutes_ago).to_string();
         let objects = binlog(&format!("{site}/binlogs"), &start, transactions);
         self.old.put_all("pxc", &objects).unwrap();
+    }
+
+    /// Does what a running collector does in each cycle. Without it, `check` stops saying `ready`
+    /// after six minutes.
+    pub(super) fn write_gtid_caches(&self) {
+        for site in SITES {
+            let cache = gtid_cache(&format!("{site}/binlogs"));
+            self.old.put_all("pxc", &cache).unwrap();
+        }
     }
 
     pub(super) fn leeward(&self, line: &str) -> Run {

@@ -25,20 +25,27 @@ const SECRET_KEY: &str = "sesame-secret";
 
 pub(crate) fn finds_each_problem_and_raises_no_false_alarm(testbed: &Testbed) {
     let mut env = CheckEnv::start(testbed, ["check-old", "check-new"]);
-    missing_and_late_backups(&env);
-    healthy_setup(&env);
-    lifecycle::rules_count_for_their_own_folders(&env);
-    cluster_of_another_tool(&env);
-    broken_backups(&env);
-    live_edits(&env);
-    flux_left_paused(&env);
-    unusable_storage(&mut env);
-    wrong_secrets(&env);
-    expiring_and_limited_keys(&env);
-    missing_storage_classes(&env);
-    unusable_target(&mut env);
-    target_that_is_not_minio(&env);
+    let cases: [fn(&mut CheckEnv<'_>); 13] = [
+        |env| missing_and_late_backups(env),
+        |env| healthy_setup(env),
+        |env| lifecycle::rules_count_for_their_own_folders(env),
+        |env| cluster_of_another_tool(env),
+        |env| broken_backups(env),
+        |env| live_edits(env),
+        |env| flux_left_paused(env),
+        unusable_storage,
+        |env| wrong_secrets(env),
+        |env| expiring_and_limited_keys(env),
+        |env| missing_storage_classes(env),
+        unusable_target,
+        |env| target_that_is_not_minio(env),
+    ];
+    for case in cases {
+        env.write_gtid_caches();
+        case(&mut env);
+    }
 
+    env.write_gtid_caches();
     env.us.stop_api_server();
     let report = env.check("--to nas", EXTERNAL);
     assert_eq!(site_entry(&report, "us")["restore"], "cannot-tell");
@@ -108,13 +115,20 @@ fn broken_backups(env: &CheckEnv<'_>) {
     env.expect_in_us("", "backup-damaged");
     env.back_up("us", 20, 210);
 
-    let cache = gtid_cache("us/binlogs");
-    env.old.put_all("pxc", &cache).unwrap();
+    env.write_gtid_caches();
     env.expect_ready("");
-    env.expect_in_us(&format!("--now {}", in_minutes(10)), "collector-stopped");
-    for key in cache.keys() {
-        env.old.remove("pxc", key).unwrap();
+    let later = format!("--now {}", in_minutes(10));
+    env.expect_in_both(&later, &["collector-stopped"]);
+
+    for site in SITES {
+        for key in gtid_cache(&format!("{site}/binlogs")).keys() {
+            env.old.remove("pxc", key).unwrap();
+        }
     }
+    assert_eq!(
+        env.check(&later, SUCCESS)["trusted"],
+        json!(["idle-database"])
+    );
 }
 
 fn live_edits(env: &CheckEnv<'_>) {

@@ -226,6 +226,7 @@ impl Job<'_> {
 
     #[track_caller]
     fn expect_ready(&self, script: &str) -> Value {
+        self.env.write_gtid_caches();
         let report = self.run(script).success().json();
         assert_eq!(report["state"], "ready", "{report:#}");
         report
@@ -234,6 +235,7 @@ impl Job<'_> {
     /// Asserts that both sites have only this problem, and returns its hint.
     #[track_caller]
     fn expect_problem(&self, script: &str, problem: &str, text: &str) -> String {
+        self.env.write_gtid_caches();
         let run = self.run(script);
         assert_eq!(run.code, FOUND, "{}{}", run.stdout, run.stderr);
         let report = run.json();
