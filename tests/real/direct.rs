@@ -93,7 +93,7 @@ fn cluster_manifest(namespace: &str, size: u8) -> String {
     cluster.to_string()
 }
 
-/// Creates the namespaces and returns a folder with a cluster for each.
+/// Creates the namespaces with the target's Secret, and returns a folder with a cluster for each.
 fn create_clusters(testbed: &Testbed, namespaces: &[&str]) -> FileTree {
     let target = json!({
         "type": "s3",
@@ -109,6 +109,13 @@ fn create_clusters(testbed: &Testbed, namespaces: &[&str]) -> FileTree {
 
     for namespace in namespaces {
         testbed.kubernetes().create_namespace(namespace).unwrap();
+        let secret = json!({
+            "apiVersion": "v1",
+            "kind": "Secret",
+            "metadata": {"name": "new", "namespace": namespace},
+            "stringData": {"AWS_ACCESS_KEY_ID": "sesame-id", "AWS_SECRET_ACCESS_KEY": "sesame-key"},
+        });
+        testbed.kubernetes().apply(&secret.to_string()).unwrap();
         files.insert(
             format!("{namespace}/db.yaml"),
             cluster_manifest(namespace, 3),
