@@ -27,7 +27,7 @@ impl<'a> Reconciler<'a> {
     }
 
     /// Returns the evidence that the running Backups make progress. The operator creates a Job
-    /// within seconds, and again if it is deleted.
+    /// within seconds.
     pub(super) fn list_job_evidence(&self) -> Result<Vec<Evidence>, Fact> {
         let is_unread = matches!(self.cluster.facts.backup_jobs, Some(Err(_)));
         let mut evidence = vec![Evidence::from_read(
