@@ -23,7 +23,8 @@ mod unowned;
 mod variables;
 
 use jiff::Timestamp;
-use leeward_adapters::git::{Base, BaseBranch};
+use leeward_adapters::builder::Builder;
+use leeward_adapters::git::{Base, BaseBranch, Repository};
 use leeward_core::discovery::LiveApplications;
 use leeward_core::failure::{Failure, refused};
 use leeward_core::fleet::Fleet;
@@ -194,15 +195,19 @@ pub(crate) fn execute(
     };
     complete_hints(&mut report, request);
 
+    Ok(PreviewOutcome {
+        report,
+        failure,
+        notes: list_notes(repository, request, &builder),
+    })
+}
+
+fn list_notes(repository: &Repository, request: &PreviewRequest, builder: &Builder) -> Vec<String> {
     let mut notes = builder.notes();
     if request.head.is_none() && repository.has_modified_files() {
         notes.push("your uncommitted changes are not part of this preview".to_owned());
     }
-    Ok(PreviewOutcome {
-        report,
-        failure,
-        notes,
-    })
+    notes
 }
 
 /// Returns the outcome for a branch that cannot be merged. It has a report as well as the failure,
