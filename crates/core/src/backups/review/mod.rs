@@ -84,12 +84,18 @@ impl SiteRestores {
         let (Some(name), Some(clusters)) = (source["storageName"].as_str(), &self.clusters) else {
             return true;
         };
-        clusters.iter().any(|cluster| {
-            let storage = &cluster["spec"]["backup"]["storages"][name];
-            cluster["metadata"]["namespace"] == restore.meta.namespace.as_str()
-                && cluster["metadata"]["name"] == restore.cluster.as_str()
-                && is_same_address(&storage["s3"]["bucket"], bucket)
-        })
+        let storage = clusters
+            .iter()
+            .find(|cluster| {
+                cluster["metadata"]["namespace"] == restore.meta.namespace.as_str()
+                    && cluster["metadata"]["name"] == restore.cluster.as_str()
+            })
+            .and_then(|cluster| cluster["spec"]["backup"]["storages"].get(name));
+        match storage {
+            Some(storage) => is_same_address(&storage["s3"]["bucket"], bucket),
+            // The Job of a running Restore keeps the address of a storage that has been removed.
+            None => !restore.is_finished(),
+        }
     }
 }
 

@@ -387,6 +387,15 @@ fn binlogs_stay_while_anything_on_the_target_may_need_them() {
     assert_held("/r1`", &|case| replay_storage(case, "new/binlogs"));
     assert_eq!(hold(&|case| replay_storage(case, "new/other")), None);
 
+    let replay_unknown_storage = |case: &mut Case, state: &str| {
+        replay_elsewhere(case, &json!({"storageName": "logs"}));
+        let site = &mut case.foreign_restores[0];
+        site.clusters = Some(Vec::new());
+        site.restores[0].state = state.to_owned();
+    };
+    assert_held("/r1`", &|case| replay_unknown_storage(case, "Restoring"));
+    assert_eq!(hold(&|case| replay_unknown_storage(case, "Failed")), None);
+
     assert_held("`old` uses that folder", &|case| {
         case.storages["old"]["s3"]["bucket"] = "new/binlogs".into();
     });
