@@ -1,7 +1,6 @@
 //! Connects to the site of one cluster, and checks whether the cluster can be restored and whether
 //! it could fail over. Both results go into its entry of the report.
 
-use leeward_adapters::kubernetes::is_in_pod;
 use leeward_core::integrity::{RestoreVersions, Unchecked};
 use leeward_core::model::live::ErrorReason;
 use leeward_core::model::version::VersionRules;
@@ -74,7 +73,7 @@ impl Checker<'_> {
         if rehearsed.has_other_instances
             && let Some(flags) = &self.request.access
         {
-            let is_limited_to_site = flags.context.is_some() || is_in_pod();
+            let is_limited_to_site = flags.context.is_some();
             results.push(check_other_instances(&cluster.id.root, is_limited_to_site));
         }
         if let Some((problems, findings)) = self.rehearsal.folder_conflicts.get(&cluster.id) {

@@ -381,4 +381,39 @@ fn one_site_does_not_answer_for_the_others_that_deploy_its_folder() {
 
     assert_eq!(restore_answer(&[]), "cannot-tell");
     assert_eq!(restore_answer(&["--context=eu"]), "not-checked");
+
+    for site in SITES {
+        let folder = format!("sites/{site}");
+        let mut owner = flux_kustomization(site, &folder);
+        owner["spec"]["kubeConfig"] = json!({"secretRef": {"name": site}});
+        repo.write(&format!("flux/{site}.yaml"), &owner.to_string());
+        repo.write(
+            &format!("{folder}/kustomization.yaml"),
+            "resources: [../../eu]\n",
+        );
+        repo.replace(
+            "leeward.yaml",
+            &format!("{site}:shop/db"),
+            &format!("{folder}:shop/db"),
+        );
+    }
+    repo.commit("Give each site a folder of its own");
+    let report = stored
+        .leeward(&["check", "--cluster=sites/eu:shop/db", "--format=json"])
+        .json();
+    assert_eq!(report["clusters"][0]["restore"], "ready", "{report:#}");
+}
+
+#[test]
+fn a_cluster_in_the_state_error_is_not_ready_although_its_binlogs_are_recent() {
+    let stored = healthy_sites();
+    let path = "/apis/pxc.percona.com/v1/namespaces/shop/perconaxtradbclusters/db";
+    stored.site("eu").api.change(path, |cluster| {
+        cluster["status"]["state"] = "error".into();
+    });
+
+    let run = stored.leeward(&["check", "--format=json"]);
+
+    assert_eq!(run.code, 4, "{run:?}");
+    assert_eq!(site_entry(&run.json(), "eu")["restore"], "cannot-tell");
 }

@@ -125,17 +125,19 @@ pub fn check_past_restores(
     Some(result.hint("take a full backup, as the next run of `advance` does"))
 }
 
-/// Returns the result for the other clusters from a folder that is deployed several times. leeward reads
-/// only one of them, which is enough only if the user has limited the run to one site.
+/// Returns the result for the other clusters from a folder that can be deployed several times.
+///
+/// leeward reads only one of them, which is enough only if the user has limited the run to one site.
 pub fn check_other_instances(root: &RepoPath, is_limited_to_site: bool) -> CheckResult {
     let check = CheckKind::Backup;
-    let message =
-        format!("`{root}` is deployed several times, and leeward reads only one of these clusters");
+    let message = format!(
+        "`{root}` can be deployed several times, and leeward reads only one of these clusters"
+    );
     if is_limited_to_site {
         return check.trusted(Trust::OtherInstances, message);
     }
     check.not_checked(message).hint(format!(
-        "give each site a folder of its own with a kustomization that includes `{root}`, and set the context of its cluster in leeward.yaml"
+        "check each site with `--context`, or give each one a folder of its own with a kustomization that includes `{root}`"
     ))
 }
 
