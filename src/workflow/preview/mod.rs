@@ -198,13 +198,24 @@ pub(crate) fn execute(
     Ok(PreviewOutcome {
         report,
         failure,
-        notes: list_notes(repository, request, &builder),
+        notes: list_notes(repository, request, &revisions, &builder),
     })
 }
 
-fn list_notes(repository: &Repository, request: &PreviewRequest, builder: &Builder) -> Vec<String> {
+fn list_notes(
+    repository: &Repository,
+    request: &PreviewRequest,
+    revisions: &Revisions,
+    builder: &Builder,
+) -> Vec<String> {
     let mut notes = builder.notes();
-    if request.head.is_none() && repository.has_modified_files() {
+    if request.head.is_some() {
+        return notes;
+    }
+
+    if revisions.branch.commit == revisions.base.commit {
+        notes.push("the base is your current commit, and new files are not part of a preview until you commit them".to_owned());
+    } else if repository.has_modified_files() {
         notes.push("your uncommitted changes are not part of this preview".to_owned());
     }
     notes

@@ -56,8 +56,8 @@ impl Revisions {
 /// Resolves both revisions, and merges them if the base branch has newer commits.
 ///
 /// # Errors
-/// Fails if a revision is missing, or if the only changes are uncommitted. Without an explicit base, also fails if there is nothing to
-/// merge.
+/// Fails if a revision is missing, or if the only changes are uncommitted. Without an explicit base,
+/// also fails if there is nothing to merge.
 pub(super) fn resolve_revisions(
     repository: &Repository,
     request: &PreviewRequest,

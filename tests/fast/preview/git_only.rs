@@ -110,15 +110,26 @@ fn a_root_of_an_unknown_site_is_not_compared_with_the_current_context() {
 #[test]
 fn uncommitted_changes_are_named_as_missing_from_the_preview() {
     let repo = TwoSites::new(CONTEXTS).repo;
-    repo.git(&["switch", "-q", "-c", "change"]);
     let preview = || {
         repo.leeward(&["preview", "--base=main", "--git-only"])
             .stderr
     };
 
-    repo.replace(MANIFEST, "keep: 3", "keep: 5");
-    assert!(preview().contains("commit your changes"), "{}", preview());
+    repo.write("notes.yaml", "new: true\n");
+    assert!(
+        preview().contains("new files are not part"),
+        "{}",
+        preview()
+    );
 
+    repo.replace(MANIFEST, "keep: 3", "keep: 5");
+    assert!(
+        preview().contains("commit your changes on a new branch"),
+        "{}",
+        preview()
+    );
+
+    repo.git(&["switch", "-q", "-c", "change"]);
     repo.commit("Keep more backups");
     assert!(!preview().contains("uncommitted"));
 
