@@ -140,10 +140,15 @@ pub(super) fn check_pruning_resumes(
         .map(|schedule| schedule.name.as_str())
         .collect();
 
-    let message = format!(
-        "retention of `{}` resumes: each new backup deletes the oldest one. Whether the backups from before the incident still have their data was not checked",
+    let mut message = format!(
+        "retention of `{}` resumes: each new backup deletes the oldest one",
         names.join("`, `")
     );
+    if !subject.has_lost_old_backup {
+        message.push_str(
+            ". Whether the backups from before the incident still have their data was not checked",
+        );
+    }
     (!names.is_empty()).then(|| Finding::warn(ids::RETENTION_CONTINUES, message))
 }
 

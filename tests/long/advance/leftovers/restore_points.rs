@@ -35,11 +35,15 @@ fn the_history_on_the_target_stays_until_a_person_gives_it_up() {
     let mut stored = StoredWorld::with_s3_target();
     stored.old.change("pxc", Objects::clear);
     let report = stored.play_outage();
-    let failback = &stored.world.pulls()[2].body;
+    let failback = stored.world.pulls()[2].body.clone();
     assert!(
         failback.contains("no longer has the last backup from before the incident"),
         "{failback}"
     );
+    let hint = (failback.split('`'))
+        .find(|text| text.starts_with("leeward backups") && text.contains("--verify"));
+    let verified = stored.shell(hint.expect(&failback));
+    assert_eq!(verified.code, 1, "{verified:?}");
 
     assert_eq!(report.state(), "waiting", "{:#}", report.0);
     let message = &report.clusters()[0]["message"];

@@ -156,10 +156,8 @@ pub(in crate::plan) fn check(subject: &PlanSubject, desired: &DesiredState) -> V
             .iter()
             .map(|name| pending_deletion_warning(name, subject, &desired.incident)),
     );
-    findings.extend(
-        warn_lost_backups(subject, &desired.incident)
-            .or_else(|| check_pruning_resumes(subject, desired)),
-    );
+    findings.extend(warn_lost_backups(subject, &desired.incident));
+    findings.extend(check_pruning_resumes(subject, desired));
 
     findings
 }
