@@ -328,6 +328,19 @@ fn a_job_that_has_ended_without_a_result_in_its_backup_names_the_operator() {
 
 #[test_with::executable(kustomize || kubectl)]
 #[test]
+fn a_running_backup_without_a_job_is_no_good_news() {
+    let mut world = World::healthy();
+    start_backup(&mut world);
+    assert_eq!(list_verdicts(&world.advance()), ["reported"; 2]);
+    world.pass_minutes(10);
+
+    let report = world.advance();
+
+    assert_eq!(list_verdicts(&report), ["unknown", "reported"]);
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
 fn a_pod_that_cannot_start_needs_a_person() {
     let mut world = World::healthy();
     let name = start_backup(&mut world);
