@@ -217,11 +217,7 @@ fn a_404_that_does_not_name_the_object_does_not_prove_absence() {
         ),
     ] {
         let api = healthy_api_with([(PXC_PATH, response)]);
-        let expected = RequestError {
-            reason: ErrorReason::CannotTell,
-            message: message.to_owned(),
-            hint: hint.map(Into::into),
-        };
+        let expected = RequestError::new(ErrorReason::CannotTell, message).optional_hint(hint);
 
         assert_eq!(
             api.read(&pxc_id(), ReadDetail::Whole),

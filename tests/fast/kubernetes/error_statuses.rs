@@ -7,7 +7,7 @@ use serde_json::json;
 
 use super::fixtures::{
     PXC_PATH, THING_DISCOVERY_PATH, healthy_api, healthy_api_with, html_page, pxc_id, pxc_object,
-    thing_id, truncated_body, truncated_headers,
+    quoting_error, thing_id, truncated_body, truncated_headers,
 };
 use crate::support::http::Response;
 use crate::support::kube_api::responses::{failure, failure_with_details};
@@ -59,10 +59,7 @@ fn each_error_status_has_its_own_reason_and_hint() {
             403,
             "Forbidden",
             "no opinion".to_owned(),
-            RequestError::new(
-                ErrorReason::Forbidden,
-                "`get` of `perconaxtradbclusters.pxc.percona.com` in namespace `pxc` is forbidden: no opinion",
-            )
+            quoting_error(ErrorReason::Forbidden, "`get` of `perconaxtradbclusters.pxc.percona.com` in namespace `pxc` is forbidden", "no opinion")
             .hint(grant),
         ),
         (
@@ -81,37 +78,37 @@ fn each_error_status_has_its_own_reason_and_hint() {
             409,
             "Conflict",
             "try again".to_owned(),
-            RequestError::new(ErrorReason::Conflict, "the object changed in the meantime, or already exists: try again"),
+            quoting_error(ErrorReason::Conflict, "the object changed in the meantime, or already exists", "try again"),
         ),
         (
             422,
             "Invalid",
             "name is\n\u{1b}[31mbad".to_owned(),
-            RequestError::new(ErrorReason::Rejected, "the API server rejects the object: name is [31mbad"),
+            quoting_error(ErrorReason::Rejected, "the API server rejects the object", "name is [31mbad"),
         ),
         (
             400,
             "BadRequest",
             "admission webhook \"w\" denied the request: no".to_owned(),
-            RequestError::new(ErrorReason::Rejected, "a webhook rejects the object: admission webhook \"w\" denied the request: no"),
+            quoting_error(ErrorReason::Rejected, "a webhook rejects the object", "admission webhook \"w\" denied the request: no"),
         ),
         (
             500,
             "InternalError",
             "etcd is away".to_owned(),
-            RequestError::new(ErrorReason::CannotTell, "the API server failed (500): etcd is away"),
+            quoting_error(ErrorReason::CannotTell, "the API server failed (500)", "etcd is away"),
         ),
         (
             503,
             "ServiceUnavailable",
             "not yet".to_owned(),
-            RequestError::new(ErrorReason::CannotTell, "the API server failed (503): not yet"),
+            quoting_error(ErrorReason::CannotTell, "the API server failed (503)", "not yet"),
         ),
         (
             410,
             "Gone",
             "too old".to_owned(),
-            RequestError::new(ErrorReason::CannotTell, "the API server failed (410): too old"),
+            quoting_error(ErrorReason::CannotTell, "the API server failed (410)", "too old"),
         ),
     ] {
         let response = failure_with_details(code, reason, &message, details());

@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use leeward_adapters::kubernetes::{KubeClient, KubeOptions, ReadDetail, ReadRequest};
-use leeward_core::model::live::{ReadResult, RequestError};
+use leeward_core::model::live::{ErrorReason, ReadResult, RequestError};
 use leeward_core::model::object::ObjectId;
 use serde_json::{Value, json};
 
@@ -72,6 +72,20 @@ pub(super) fn read_request(id: &ObjectId, detail: ReadDetail) -> ReadRequest {
     ReadRequest {
         id: id.clone(),
         detail,
+    }
+}
+
+/// Returns an error whose message is `own_text`, followed by what the server has written.
+pub(super) fn quoting_error(
+    reason: ErrorReason,
+    own_text: &str,
+    server_text: &str,
+) -> RequestError {
+    let quotation = format!(": {server_text}");
+    let message = format!("{own_text}{quotation}");
+    RequestError {
+        quotation,
+        ..RequestError::new(reason, message)
     }
 }
 

@@ -5,7 +5,9 @@ use leeward_adapters::kubernetes::{ListRequest, ListResult};
 use leeward_core::model::live::{ErrorReason, RequestError};
 use serde_json::{Value, json};
 
-use super::fixtures::{PXC_DISCOVERY_PATH, healthy_api, healthy_api_with, truncated_body};
+use super::fixtures::{
+    PXC_DISCOVERY_PATH, healthy_api, healthy_api_with, quoting_error, truncated_body,
+};
 use crate::support::http::Response;
 use crate::support::kube_api::responses::{failure, failure_with_details, page_not_found};
 
@@ -125,9 +127,10 @@ fn an_expired_continue_token_restarts_the_list_at_most_twice() {
     let (result, requests) = list_pods([(FIRST_PAGE, first_page()), (SECOND_PAGE, expired())]);
     assert_eq!(
         result,
-        Err(RequestError::new(
+        Err(quoting_error(
             ErrorReason::CannotTell,
-            "the API server failed (410): too old"
+            "the API server failed (410)",
+            "too old"
         ))
     );
     assert_eq!(requests.len(), 6);
@@ -179,9 +182,10 @@ fn a_bad_second_page_fails_the_whole_list() {
         ),
         (
             failure(500, "InternalError", "etcd is away"),
-            RequestError::new(
+            quoting_error(
                 ErrorReason::CannotTell,
-                "the API server failed (500): etcd is away",
+                "the API server failed (500)",
+                "etcd is away",
             ),
         ),
         (

@@ -4,7 +4,7 @@ use leeward_adapters::kubernetes::{ContainerInstance, LogRequest};
 use leeward_core::model::live::{ErrorReason, RequestError};
 use serde_json::json;
 
-use super::fixtures::{healthy_api_with, truncated_headers, typed_response};
+use super::fixtures::{healthy_api_with, quoting_error, truncated_headers, typed_response};
 use crate::support::http::Response;
 use crate::support::kube_api::responses::{
     failure, failure_with_details, page_not_found, plain_text,
@@ -102,9 +102,10 @@ fn each_failure_to_read_a_log_has_its_own_error() {
         ),
         (
             failure(500, "InternalError", kubelet_error),
-            RequestError::new(
+            quoting_error(
                 ErrorReason::CannotTell,
-                format!("the API server failed (500): {kubelet_error}"),
+                "the API server failed (500)",
+                kubelet_error,
             ),
         ),
         (

@@ -1,10 +1,10 @@
 //! Results and errors of the client never contain the value of a Secret or a token.
 
 use leeward_adapters::kubernetes::{DryRunRequest, ReadDetail};
-use leeward_core::model::live::{ErrorReason, ReadResult, RequestError};
+use leeward_core::model::live::{ErrorReason, ReadResult};
 use serde_json::{Value, json};
 
-use super::fixtures::{healthy_api_with, object_id, pxc_id, pxc_object};
+use super::fixtures::{healthy_api_with, object_id, pxc_id, pxc_object, quoting_error};
 use crate::support::http::Response;
 use crate::support::kube_api::responses::failure;
 
@@ -128,10 +128,14 @@ fn a_password_in_a_dry_run_is_masked_in_the_error() {
         object,
         manager: "m".to_owned(),
     };
-    let expected = "the API server rejects the object: PerconaXtraDBCluster is invalid: spec.password: Invalid value: \"***\": too short";
+    let expected = quoting_error(
+        ErrorReason::Rejected,
+        "the API server rejects the object",
+        "PerconaXtraDBCluster is invalid: spec.password: Invalid value: \"***\": too short",
+    );
 
     assert_eq!(
         api.client().dry_run(&[request]),
-        [(id, Err(RequestError::new(ErrorReason::Rejected, expected)))].into()
+        [(id, Err(expected))].into()
     );
 }

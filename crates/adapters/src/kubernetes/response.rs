@@ -123,7 +123,7 @@ pub(super) fn from_status(status: &Status, label: &RequestLabel) -> RequestError
 
 fn to_error(response: &RawResponse, status: Option<&Status>, label: &RequestLabel) -> RequestError {
     let suffix = status.map_or_default(|status| message_suffix(status, label));
-    match (response.code, status) {
+    let mut error = match (response.code, status) {
         (401, _) => RequestError::new(
             ErrorReason::Unauthorized,
             "the token or certificate is missing, wrong or expired",
@@ -158,7 +158,12 @@ fn to_error(response: &RawResponse, status: Option<&Status>, label: &RequestLabe
             format!("the API server failed ({code}){suffix}"),
         ),
         (code, None) => unexpected_response(code, &response.media_type),
+    };
+
+    if error.message.contains(&suffix) {
+        error.quotation = suffix;
     }
+    error
 }
 
 /// Describes a response that is neither an object nor a `Status`.

@@ -17,11 +17,8 @@ pub(super) struct SendError {
 pub(super) fn from_kube_error(error: &Error, server: &str) -> SendError {
     if let Error::Auth(error) = error {
         let failure = config_error::from_auth_error(error, None);
-        let error = RequestError {
-            reason: ErrorReason::Unauthorized,
-            message: failure.message,
-            hint: failure.hint,
-        };
+        let error = RequestError::new(ErrorReason::Unauthorized, failure.message)
+            .optional_hint(failure.hint);
         return SendError {
             error,
             is_transient: false,

@@ -62,6 +62,9 @@ pub struct RequestError {
     #[serde(rename = "fact")]
     pub message: String,
     pub hint: Option<Hint>,
+    /// The part of `message` that the server has written, if any.
+    #[serde(skip)]
+    pub quotation: String,
 }
 
 impl RequestError {
@@ -75,6 +78,7 @@ impl RequestError {
             reason,
             message: message.into(),
             hint: None,
+            quotation: String::new(),
         }
     }
 
@@ -173,6 +177,16 @@ pub(crate) enum NamespaceSearch {
 }
 
 impl LiveData {
+    /// Returns the errors of all reads and dry runs.
+    pub(crate) fn errors(&self) -> impl Iterator<Item = &RequestError> {
+        let of_reads = self.objects.values().filter_map(|result| match result {
+            ReadResult::Unread(error) => Some(error),
+            ReadResult::Found(_) | ReadResult::Absent(_) => None,
+        });
+        let dry_runs = self.dry_runs.values();
+        of_reads.chain(dry_runs.filter_map(|result| result.as_ref().err()))
+    }
+
     /// Returns the results for an object under all API versions, sorted by id.
     pub(crate) fn find_in_any_version(
         &self,

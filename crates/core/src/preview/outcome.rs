@@ -163,12 +163,9 @@ impl ObjectPreview {
             .chain(&mut self.effective_changes)
     }
 
-    /// Returns the strings to redact, apart from those in changes.
+    /// Returns the messages to redact.
     pub(crate) fn texts_mut(&mut self) -> impl Iterator<Item = &mut String> {
-        let unsure = self
-            .unsure_fields
-            .iter_mut()
-            .flat_map(|field| [&mut field.pointer, &mut field.path, &mut field.reason]);
+        let unsure = self.unsure_fields.iter_mut().map(|field| &mut field.reason);
         let findings = self.findings.iter_mut().flat_map(Finding::texts_mut);
         self.error
             .iter_mut()

@@ -3,6 +3,8 @@
 //! The values of Secrets are replaced entirely. In other objects, [`Origins`] decides what is shown.
 //! Finally, every secret found in any object is removed from the remaining values and from messages.
 
+use std::collections::BTreeMap;
+
 use hmac::{Hmac, KeyInit as _, Mac as _};
 use serde_json::Value;
 use sha2::Sha256;
@@ -11,6 +13,7 @@ use super::diff::field_path::is_within;
 use super::origins::Origins;
 use super::{FieldChange, ObjectPreview, SecretReading};
 use crate::model::finding::Finding;
+use crate::model::live::RequestError;
 use crate::model::object::ObjectId;
 use crate::redact::{REDACTED, Redactor, is_valid_secret_key};
 
@@ -18,6 +21,8 @@ pub(crate) struct PreviewRedactor {
     redactor: Redactor,
     /// The HMAC key of this run, if secret values are shown as digests.
     digest_key: Option<Vec<u8>>,
+    /// Each text of a server that contains a secret, and its redacted form.
+    quotations: BTreeMap<String, String>,
 }
 
 impl PreviewRedactor {
@@ -34,12 +39,34 @@ impl PreviewRedactor {
         Self {
             redactor: Redactor::from_objects(objects),
             digest_key,
+            quotations: BTreeMap::new(),
         }
+    }
+
+    /// Records what the server has written in `errors`. Messages repeat these texts, and an
+    /// ordinary word in them may be a password.
+    pub(crate) fn with_quotations<'a>(
+        mut self,
+        errors: impl Iterator<Item = &'a RequestError>,
+    ) -> Self {
+        for RequestError { quotation, .. } in errors {
+            let redacted = self.redactor.redact(quotation);
+            if redacted != *quotation {
+                self.quotations.insert(quotation.clone(), redacted);
+            }
+        }
+        self
     }
 
     /// Redacts messages, but keeps leeward's own words readable.
     pub(crate) fn redact_messages<'a>(&self, texts: impl Iterator<Item = &'a mut String>) {
-        texts.for_each(|text| *text = self.redactor.redact_sentence(text));
+        for text in texts {
+            // In reverse order, a quotation comes before any other that it starts with.
+            for (quotation, redacted) in self.quotations.iter().rev() {
+                *text = text.replace(quotation, redacted);
+            }
+            *text = self.redactor.redact_sentence(text);
+        }
     }
 
     pub(crate) fn redact_findings(&self, findings: &mut [Finding]) {
@@ -51,6 +78,10 @@ impl PreviewRedactor {
         object
             .changes_mut()
             .for_each(|change| self.redact_change(&id, change, origins));
+        for field in &mut object.unsure_fields {
+            field.pointer = self.redactor.redact_field_name(&field.pointer);
+            field.path = self.redactor.redact_field_name(&field.path);
+        }
         self.redact_messages(object.texts_mut());
     }
 
@@ -167,6 +198,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::model::live::ErrorReason;
     use crate::model::object::Object;
 
     #[test]
@@ -196,18 +228,39 @@ mod tests {
     }
 
     #[test]
-    fn keeps_an_ordinary_word_in_the_name_of_a_field() {
-        let passwords = json!({"a": "backup", "b": "storage", "c": "hunter2"});
+    fn redacts_an_ordinary_word_that_a_server_has_written() {
+        let secret = json!({"apiVersion": "v1", "kind": "Secret", "stringData": {"a": "object"}});
+        let error = RequestError {
+            quotation: ": object is too weak".to_owned(),
+            ..RequestError::new(ErrorReason::Rejected, "")
+        };
+        let redactor =
+            PreviewRedactor::from_objects([&secret].into_iter(), &SecretReading::NotRead)
+                .with_quotations([&error].into_iter());
+        let message = "a webhook rejects the object: object is too weak";
+        let mut findings = [Finding::note("x", message)];
+
+        redactor.redact_findings(&mut findings);
+
+        assert_eq!(
+            findings[0].message,
+            "a webhook rejects the object: *** is too weak"
+        );
+    }
+
+    #[test]
+    fn keeps_a_password_in_a_key_only_if_a_schema_has_that_field() {
+        let passwords = json!({"a": "backup", "b": "storage", "c": "sunshine"});
         let secret = json!({"apiVersion": "v1", "kind": "Secret", "stringData": passwords});
         let redactor =
             PreviewRedactor::from_objects([&secret].into_iter(), &SecretReading::NotRead);
         let object = Object::new(json!({"apiVersion": "v1", "kind": "ConfigMap"}));
-        let value = json!({"backup": true, "storageName": "storage", "hunter2": true});
+        let value = json!({"backup": true, "storageName": "storage", "sunshine": true});
         let mut origins = Origins::default();
         origins.add_prediction(&value, crate::model::helm::UnreadValues::default());
         let mut change = FieldChange {
             pointer: "/spec/backup/storages".to_owned(),
-            path: "spec.backup.hunter2".to_owned(),
+            path: "spec.backup.sunshine".to_owned(),
             before: None,
             after: Some(value),
             changed_by: None,

@@ -71,7 +71,8 @@ impl<'a> SharedPreviewData<'a> {
                 .chain(live_objects)
                 .chain(dry_run_results),
             &options.secrets,
-        );
+        )
+        .with_quotations(live.errors());
 
         let mut schemas: BTreeMap<SchemaKey, KindSchema> = BTreeMap::new();
         for id in in_git().map(|object| &object.id).chain(live.objects.keys()) {

@@ -1,4 +1,4 @@
-//! Finds the ordinary words in leeward's messages and in the names of fields.
+//! Finds leeward's own words in its messages, and the words of a schema in the paths of fields.
 //!
 //! A password can be an ordinary word such as "change". To mask it in "will not change" would garble
 //! the warning, and give the password away. leeward quotes the names and values in its messages, and
@@ -9,6 +9,8 @@ use std::sync::LazyLock;
 
 use regex::Regex;
 
+use crate::preview::schema::is_field_name;
+
 /// Matches quoted text, or a run of other characters between spaces.
 static TOKEN: LazyLock<Regex> =
     LazyLock::new(|| Regex::new(r#"`[^`]*`?|"[^"]*"?|[^\s`"]+"#).expect("the pattern is valid"));
@@ -16,13 +18,17 @@ static TOKEN: LazyLock<Regex> =
 static WORD: LazyLock<Regex> = LazyLock::new(|| {
     Regex::new(r"^\(?[A-Za-z][a-z]{0,13}('s)?[),.:;]*$").expect("the pattern is valid")
 });
-/// Matches the letters of a word, or of one part of a name in camel case.
-static NAME_PART: LazyLock<Regex> =
-    LazyLock::new(|| Regex::new("[A-Za-z][a-z]{0,13}").expect("the pattern is valid"));
+/// Matches a name in the path of a field.
+static NAME: LazyLock<Regex> =
+    LazyLock::new(|| Regex::new("[A-Za-z0-9]+").expect("the pattern is valid"));
 
-/// Returns the byte ranges of the words in the name or the path of a field.
-pub(super) fn find_name_parts(name: &str) -> Vec<Range<usize>> {
-    NAME_PART.find_iter(name).map(|part| part.range()).collect()
+/// Returns the byte ranges of the names in `path` that Kubernetes or the operator has chosen. Any other
+/// name may be the key of a map, and so a password.
+pub(super) fn find_schema_names(path: &str) -> Vec<Range<usize>> {
+    NAME.find_iter(path)
+        .filter(|name| is_field_name(name.as_str()))
+        .map(|name| name.range())
+        .collect()
 }
 
 /// Returns the byte ranges of the runs of ordinary words outside quotes.

@@ -11,7 +11,7 @@ use super::encoding::{decodings, encodings};
 use super::fields::collect_all_words;
 use super::find::SecretFinder;
 use super::line::redact_lines;
-use super::prose::{find_name_parts, find_prose};
+use super::prose::{find_prose, find_schema_names};
 use super::secrets::{is_secret, secret_values};
 use super::{MIN_SECRET_LENGTH, REDACTED, helm_values, line, secrets};
 
@@ -77,12 +77,14 @@ impl Redactor {
         line::redact_userinfo(&self.replace_known(text, &prose))
     }
 
-    /// Redacts the name or the path of a field, but keeps its [ordinary words](super::prose).
+    /// Redacts the name or the path of a field, but keeps [the words of a schema](super::prose).
     pub(crate) fn redact_field_name(&self, name: &str) -> String {
-        let words = self
-            .known_secrets
-            .as_ref()
-            .map_or_default(|_| find_name_parts(name));
+        // Most names contain no secret, so that the schemas need not be loaded.
+        if self.redact(name) == name {
+            return name.to_owned();
+        }
+
+        let words = find_schema_names(name);
         if words.first() == Some(&(0..name.len())) {
             return name.to_owned();
         }

@@ -181,11 +181,7 @@ pub(super) fn new_client(
 
 /// Converts a local failure that prevented the request from being sent.
 pub(super) fn setup_error(failure: Failure) -> RequestError {
-    RequestError {
-        reason: ErrorReason::NotRequested,
-        message: failure.message,
-        hint: failure.hint,
-    }
+    RequestError::new(ErrorReason::NotRequested, failure.message).optional_hint(failure.hint)
 }
 
 /// Fails unless the storage itself has responded.

@@ -3,6 +3,7 @@
 //! They cover common Kubernetes kinds and the Percona operator's. `tables/SOURCE.md` explains how
 //! they are generated.
 
+use std::collections::HashSet;
 use std::sync::LazyLock;
 
 use serde_json::Value;
@@ -64,6 +65,27 @@ pub(super) static METADATA: LazyLock<SchemaNode> = LazyLock::new(|| {
 
 fn parse(text: &str) -> Value {
     serde_json::from_str(text).expect("the documents are JSON")
+}
+
+/// Returns whether a kind of Kubernetes or of the newest operator has a field with this name.
+pub(crate) fn is_field_name(name: &str) -> bool {
+    static NAMES: LazyLock<HashSet<&str>> = LazyLock::new(|| {
+        let [.., (_, newest_operator)] = &OPERATORS;
+        let mut names = HashSet::new();
+        collect_field_names(&KUBERNETES, &mut names);
+        collect_field_names(newest_operator, &mut names);
+        names
+    });
+    NAMES.contains(name)
+}
+
+fn collect_field_names<'a>(schema: &'a Value, names: &mut HashSet<&'a str>) {
+    if let Some(fields) = schema["properties"].as_object() {
+        names.extend(fields.keys().map(String::as_str));
+    }
+    for (_, child) in schema.as_object().into_iter().flatten() {
+        collect_field_names(child, names);
+    }
 }
 
 /// Returns the schema of an object's kind and the title of its document, such as `operator 1.20.0`.

@@ -24,6 +24,7 @@ use serde_json::Value;
 
 use crate::model::object::ObjectId;
 
+pub(crate) use embedded::is_field_name;
 pub use node::SchemaNode;
 pub(crate) use node::{ListMerge, TypeShape, ValueType};
 

@@ -108,10 +108,8 @@ fn warning() -> impl Strategy<Value = Finding> {
 }
 
 fn read_error() -> impl Strategy<Value = RequestError> {
-    (hostile_text(), option::of(hostile_text())).prop_map(|(message, hint)| RequestError {
-        reason: ErrorReason::Forbidden,
-        message,
-        hint: hint.map(Into::into),
+    (hostile_text(), option::of(hostile_text())).prop_map(|(message, hint)| {
+        RequestError::new(ErrorReason::Forbidden, message).optional_hint(hint)
     })
 }
 
