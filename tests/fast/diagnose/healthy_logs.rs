@@ -147,21 +147,21 @@ fn an_error_of_the_operator_is_history_once_the_same_work_succeeds() {
 
 #[test]
 fn the_backup_of_another_cluster_does_not_end_a_wait() {
-    let line = |text: &str, cluster: &str| {
+    let line = |time: &str, text: &str, cluster: &str| {
         format!(
-            "INFO\t{text}\t{{\"controller\": \"pxcbackup-controller\", \"namespace\": \"shop\", \
-             \"name\": \"cron-{cluster}-minio-2026112203000-1a2b3\"}}\n"
+            "2026-11-22T{time}:00.000Z\tINFO\t{text}\t{{\"controller\": \"pxcbackup-controller\", \
+             \"namespace\": \"shop\", \"name\": \"cron-{cluster}-minio-2026112203000-1a2b3\"}}\n"
         )
     };
-    let wait = line("Cluster is not ready for backup", "orders");
+    let wait = line("03:01", "Cluster is not ready for backup", "orders");
 
-    for (cluster, is_healthy) in [("orders", true), ("users", false)] {
-        let [start, end] =
-            ["Created a new backup job", "Backup succeeded"].map(|text| line(text, cluster));
+    for (cluster, expected) in [("orders", Cause::Healthy), ("users", Cause::DatabaseSide)] {
+        let start = line("03:02", "Created a new backup job", cluster);
+        let end = line("03:03", "Backup succeeded", cluster);
         let cause = diagnose(&format!("{wait}{start}{end}"))
             .leading_suspect
             .cause;
-        assert_eq!(cause == Cause::Healthy, is_healthy, "{cluster}: {cause:?}");
+        assert_eq!(cause, expected, "{cluster}");
     }
 }
 
