@@ -405,7 +405,7 @@ fn one_site_does_not_answer_for_the_others_that_deploy_its_folder() {
 }
 
 #[test]
-fn a_cluster_in_the_state_error_is_not_ready_although_its_binlogs_are_recent() {
+fn recent_binlogs_prove_nothing_for_a_cluster_in_the_state_error() {
     let stored = healthy_sites();
     let path = "/apis/pxc.percona.com/v1/namespaces/shop/perconaxtradbclusters/db";
     stored.site("eu").api.change(path, |cluster| {

@@ -79,7 +79,7 @@ impl Redactor {
 
     /// Redacts the name or the path of a field, but keeps [the words of a schema](super::prose).
     pub(crate) fn redact_field_name(&self, name: &str) -> String {
-        // Most names contain no secret, so that the schemas need not be loaded.
+        // Load the schemas only for a name that contains a secret.
         if self.redact(name) == name {
             return name.to_owned();
         }
