@@ -11,6 +11,7 @@ use sha2::Sha256;
 
 use super::diff::field_path::is_within;
 use super::origins::Origins;
+use super::schema::is_field_name;
 use super::{FieldChange, ObjectPreview, SecretReading};
 use crate::model::finding::Finding;
 use crate::model::live::RequestError;
@@ -37,7 +38,7 @@ impl PreviewRedactor {
             None
         };
         Self {
-            redactor: Redactor::from_objects(objects),
+            redactor: Redactor::from_objects(objects).with_field_names(is_field_name),
             digest_key,
             quotations: BTreeMap::new(),
         }

@@ -9,8 +9,6 @@ use std::sync::LazyLock;
 
 use regex::Regex;
 
-use crate::preview::schema::is_field_name;
-
 /// Matches quoted text, or a run of other characters between spaces.
 static TOKEN: LazyLock<Regex> =
     LazyLock::new(|| Regex::new(r#"`[^`]*`?|"[^"]*"?|[^\s`"]+"#).expect("the pattern is valid"));
@@ -22,9 +20,9 @@ static WORD: LazyLock<Regex> = LazyLock::new(|| {
 static NAME: LazyLock<Regex> =
     LazyLock::new(|| Regex::new("[A-Za-z0-9]+").expect("the pattern is valid"));
 
-/// Returns the byte ranges of the names in `path` that Kubernetes or the operator has chosen. Any other
-/// name may be the key of a map, and so a password.
-pub(super) fn find_schema_names(path: &str) -> Vec<Range<usize>> {
+/// Returns the byte ranges of the names in `path` that a schema declares. Any other name may be the
+/// key of a map, and so a password.
+pub(super) fn find_schema_names(path: &str, is_field_name: fn(&str) -> bool) -> Vec<Range<usize>> {
     NAME.find_iter(path)
         .filter(|name| is_field_name(name.as_str()))
         .map(|name| name.range())

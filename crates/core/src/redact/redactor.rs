@@ -20,6 +20,8 @@ use super::{MIN_SECRET_LENGTH, REDACTED, helm_values, line, secrets};
 pub struct Redactor {
     /// `None` if no secrets are known, so that only URLs are redacted.
     known_secrets: Option<Arc<KnownSecrets>>,
+    /// Tells whether a schema declares a field. Without it, every key is treated like a value.
+    is_field_name: Option<fn(&str) -> bool>,
 }
 
 struct KnownSecrets {
@@ -40,6 +42,15 @@ impl Redactor {
         let finder = SecretFinder::new(forms.iter().filter(|form| form.len() >= MIN_SECRET_LENGTH));
         Self {
             known_secrets: Some(Arc::new(KnownSecrets { forms, finder })),
+            is_field_name: None,
+        }
+    }
+
+    /// Keeps the names of fields for which `is_field_name` holds, even if a secret equals one.
+    pub(crate) fn with_field_names(self, is_field_name: fn(&str) -> bool) -> Self {
+        Self {
+            is_field_name: Some(is_field_name),
+            ..self
         }
     }
 
@@ -80,11 +91,12 @@ impl Redactor {
     /// Redacts the name or the path of a field, but keeps [the words of a schema](super::prose).
     pub(crate) fn redact_field_name(&self, name: &str) -> String {
         // Load the schemas only for a name that contains a secret.
-        if self.redact(name) == name {
-            return name.to_owned();
-        }
+        let redacted = self.redact(name);
+        let Some(is_field_name) = self.is_field_name.filter(|_| redacted != name) else {
+            return redacted;
+        };
 
-        let words = find_schema_names(name);
+        let words = find_schema_names(name, is_field_name);
         if words.first() == Some(&(0..name.len())) {
             return name.to_owned();
         }
